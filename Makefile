@@ -80,10 +80,10 @@ generated: $(VENV)/.installed-dev
 	$(VENV)/bin/python -m tests.output.render.test_schedulers_page
 	$(VENV)/bin/python -m tests.findings.test_rule_table
 	$(VENV)/bin/python -m tests.advice.test_fixes_page
-	$(VENV)/bin/python -m tests.diagnosis.explain.test_diagnosis_table
+	$(VENV)/bin/python -m tests.diagnosis.test_diagnosis_table
 	$(VENV)/bin/python -m tests.output.render.test_options_page
 	$(VENV)/bin/python -m tests.test_transcripts
-	$(VENV)/bin/python -m tests.model.repository.test_example
+	$(VENV)/bin/python -m tests.input.repository.test_example
 	$(VENV)/bin/python -m tests.work.test_ceilings
 	$(VENV)/bin/python -m pytest -q tests/output/render tests/cases tests/replay/simulate tests/compatibility --update-goldens
 

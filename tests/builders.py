@@ -5,18 +5,18 @@ from typing import Any
 
 import msgspec
 
-from kschedx.answers.replay import Replay
-from kschedx.answers.setup import Setup
+from kschedx.answers.pending.replay import Replay
+from kschedx.answers.question.setup import Setup
 from kschedx.base.record import replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.plugin import FilterPlugin, ScorePlugin

@@ -2,7 +2,7 @@
 
 import shlex
 
-from kschedx.model.cluster.command_line import CommandLine, join_commands
+from kschedx.model.cluster.wording.command_line import CommandLine, join_commands
 
 
 def command_line(*calls: str) -> CommandLine:

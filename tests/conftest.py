@@ -11,7 +11,7 @@ from hypothesis import settings
 from hypothesis.internal.conjecture import providers
 
 from kschedx.cli import garbage_collection
-from kschedx.cli.subcommand import Subcommand
+from kschedx.cli.arguments.subcommand import Subcommand
 from kschedx.replay.schedulers.kube import cycle
 from kschedx.replay.schedulers.kube.profile import Profile
 from tests.case_files import GOLDENS

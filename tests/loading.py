@@ -4,12 +4,12 @@ from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
 
+from kschedx.input.files.builder import SnapshotBuilder
+from kschedx.input.files.decode import read_document
+from kschedx.input.files.load import apply_server_defaults, read_files
+from kschedx.input.files.sources import Document
 from kschedx.model.api.release import Release
 from kschedx.model.snapshot.admission.defaults import with_defaults
-from kschedx.model.snapshot.files.builder import SnapshotBuilder
-from kschedx.model.snapshot.files.decode import read_document
-from kschedx.model.snapshot.files.load import apply_server_defaults, read_files
-from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.with_without import ObjectName, apply_with_without
 

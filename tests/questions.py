@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from unittest import mock
 
-from kschedx.answers.check import check
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.manifests.check import check
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.base.parallel import map_sequentially
 from kschedx.base.record import replace
 from kschedx.base.work import work_done
 from kschedx.cli.main import run
-from kschedx.model.snapshot.files.load import read_files
+from kschedx.input.files.load import read_files
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.check import CheckReport
 from kschedx.output.reports.why import WhyReport
@@ -93,7 +93,7 @@ def shared_work(name: str) -> Iterator[None]:
             reports[key] = why(snapshot, replace(question, for_short_screen=False), *others)
         return reports[key]
 
-    with shared_reading(), mock.patch("kschedx.answers.why.why", why_once):
+    with shared_reading(), mock.patch("kschedx.answers.pending.why.why", why_once):
         yield
 
 
@@ -105,7 +105,7 @@ def _reports_about(name: str) -> dict[tuple[bool, bool], WhyReport]:
 @contextlib.contextmanager
 def shared_reading() -> Iterator[None]:
     """Let commands share what they read from fixtures and examples. A snapshot never changes."""
-    with mock.patch("kschedx.model.snapshot.files.load.read_files", read_once):
+    with mock.patch("kschedx.input.files.load.read_files", read_once):
         yield
 
 
@@ -116,7 +116,7 @@ def check_without_fixes() -> Iterator[None]:
     def only_findings(*arguments: Any, **options: Any) -> CheckReport:
         return check(*arguments, **options | {"with_fixes": False})
 
-    with mock.patch("kschedx.cli.check_run.check", only_findings):
+    with mock.patch("kschedx.cli.commands.check_run.check", only_findings):
         yield
 
 

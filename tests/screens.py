@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kschedx.diagnosis.rows.row import Label
+from kschedx.rows.row import Label
 
 _ROW = re.compile(rf"( +)({'|'.join(Label)})  +(?=\S)")
 TABLE_LINE = re.compile(r"(?m)^  ((?:\w+ )?\S+/\S+)  +(\d+  +[\d-]+  +[\d-]+.*)")

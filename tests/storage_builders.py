@@ -15,8 +15,8 @@ from kschedx.model.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.plugin import FilterPlugin
 from tests.builders import pod

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.answers.check import check
-from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.answers.setup import Setup, set_up
-from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.manifests.check import check
+from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.answers.question.setup import Setup, set_up
+from kschedx.answers.rollouts.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.report import DrainOutcome
@@ -23,13 +23,13 @@ from kschedx.changes.scenarios.rollout.change import (
     default_change,
     rollables,
 )
+from kschedx.input.files.load import apply_server_defaults
+from kschedx.input.files.manifests import Manifests
+from kschedx.input.files.settings_file import read_value
 from kschedx.model.api.node import Node
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import RESTART_ANNOTATION
-from kschedx.model.cluster.ownership import Owner, pods_of
-from kschedx.model.snapshot.files.load import apply_server_defaults
-from kschedx.model.snapshot.files.manifests import Manifests
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.model.cluster.workloads.ownership import Owner, pods_of
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.changes.detection.recordings import report_of, tried

@@ -10,11 +10,11 @@ import pytest
 
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.fix import Fix
-from kschedx.cli.live_cluster import add_cluster_options
-from kschedx.cli.options import Sources
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import CommandLine
+from kschedx.cli.arguments.options import Sources
+from kschedx.cli.sources.live_cluster import add_cluster_options
+from kschedx.model.cluster.wording.command_line import CommandLine
 from kschedx.output.reports.printable import printable_report, replace_parts
+from kschedx.rows.row import Label, Row
 from tests.questions import QUESTIONS, ask, shared_work
 
 WITHOUT_CONTEXT = re.compile(

@@ -11,14 +11,14 @@ import pytest
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.base.record import replace
+from kschedx.input.files.load import apply_server_defaults
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.cluster.new_nodes import permanent_taints
-from kschedx.model.cluster.views import ClusterView
-from kschedx.model.snapshot.files.load import apply_server_defaults
+from kschedx.model.cluster.nodes.new_nodes import permanent_taints
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from tests.builders import RELEASE, node, pod, replay
 from tests.questions import QUESTIONS, answer_to, ask, read_once
 
@@ -46,7 +46,7 @@ def report_of(name):
 def ask_about(name, snapshot):
     """Return the exit code and the report for the case's question about another snapshot."""
     options = [] if QUESTIONS[name][0] == "check" else ["--no-fixes"]
-    with mock.patch("kschedx.model.snapshot.files.load.read_files", return_value=snapshot):
+    with mock.patch("kschedx.input.files.load.read_files", return_value=snapshot):
         code, out, _ = ask(*QUESTIONS[name], *options, "-o", "json")
     return code, json.loads(out or "{}")
 

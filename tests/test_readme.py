@@ -7,7 +7,7 @@ import pytest
 
 from kschedx.cli.main import COMMANDS, run
 from kschedx.replay.schedulers.kube.profile import PLUGINS
-from tests.model.repository.trees import needs_programs, write
+from tests.input.repository.trees import needs_programs, write
 
 ROOT = Path(__file__).parents[1]
 README = (ROOT / "README.md").read_text()

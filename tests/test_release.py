@@ -17,7 +17,7 @@ import pytest
 import yaml
 
 from kschedx import __version__
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.input.files.settings_file import read_value
 from release.build import COMPLETION_LINK, PLATFORMS, ROOT, WHEELS, packages, single_file
 
 WHY: Final = ("why", "deploy/checkout", "-n", "shop", "-f", "example:idle")

@@ -23,10 +23,10 @@ from kschedx.advice.order import corrects_mistake
 from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.culprit import takes_back_culprit
-from kschedx.diagnosis.explain.history.change import ChangeCode
+from kschedx.diagnosis.history.change import ChangeCode
 from kschedx.model.api.node import Node, Taint
-from kschedx.model.cluster.node_kinds import is_control_plane
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.node_kinds import is_control_plane
+from kschedx.model.cluster.views.cluster_view import ClusterView
 
 _CORRECTIONS: Final = (RemedyKind.CORRECT_VALUE, RemedyKind.ADD_TOLERATION)
 

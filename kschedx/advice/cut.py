@@ -19,7 +19,7 @@ from kschedx.advice.trials.fix_rule import LESSER_RISK, NO_BETTER, NO_PLACE
 from kschedx.advice.trials.places import MAX_PER_SIDE, MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.history.change import Suspect
+from kschedx.diagnosis.history.change import Suspect
 
 
 def order_and_fill_card(candidates: Sequence[Fix], review: Review, shown_count: int) -> list[Fix]:

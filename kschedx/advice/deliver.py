@@ -38,13 +38,13 @@ from kschedx.advice.kubectl.recreation import jobs_to_delete
 from kschedx.advice.prices import estimate_restart
 from kschedx.base.record import replace
 from kschedx.base.words import inflect
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.operators import find_object
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.workloads.operators import find_object
+from kschedx.rows.row import Label, Row
 
 
 def deliver(fix: Fix, wording: Wording) -> Fix:

@@ -12,11 +12,11 @@ from kschedx.advice.edits.added_nodes import AddedNodes
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
+from kschedx.rows.row import Label, Row
 
 
 class Delivery(Record):

@@ -20,18 +20,18 @@ from kschedx.advice.repetition import Repetition, lasts_rows
 from kschedx.advice.trial import Losses, Proof, Trial
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence_unless_ended, capitalized, join_names
-from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.attachments import unattachable_nodes
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.storage.attachments import unattachable_nodes
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.statements import StatementKind
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.wording.statements import StatementKind
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.row import Label, Row, in_label_order
 
 _COMMAND_LABELS: Final = (Label.RUN, Label.WAIT, Label.CHECK)
 _MAX_ACTION_WORDS: Final = 25

@@ -13,8 +13,8 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_names
-from kschedx.diagnosis.rows.row import Row
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.rows.row import Row
 
 LONGER_SEARCH: Final = "longer-search"
 """The value of `Fix.rule` for the fixes that only --all-fixes finds."""

@@ -41,25 +41,25 @@ from kschedx.advice.edits.workloads import ReduceReplicas, ScaleDown
 from kschedx.base.deferred import ByClass, entry_for_class
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names, join_names
-from kschedx.diagnosis.rows.evictions import restart_group_clause
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.budgets import BudgetIndex
-from kschedx.model.cluster.claims import bound_volumes, is_claim_named_after
-from kschedx.model.cluster.device_claims import device_claim_name
-from kschedx.model.cluster.node_kinds import INCIDENTAL_LABELS
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.nodes.node_kinds import INCIDENTAL_LABELS
 from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import memory_refusal
-from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import pods_of, template_owner
-from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
-from kschedx.model.cluster.unused_claims import is_volume_unused
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.device_claims import device_claim_name
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.storage.claims import bound_volumes, is_claim_named_after
+from kschedx.model.cluster.storage.unused_claims import is_volume_unused
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.workloads.budgets import BudgetIndex
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.ownership import pods_of, template_owner
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS, MACHINE_LABELS, POOL_LABELS
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, GPU, LEAVING, is_startup_taint, purpose_of
+from kschedx.rows.evictions import restart_group_clause
 
 if TYPE_CHECKING:
     from kschedx.advice.edits.devices import (

@@ -16,8 +16,8 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.harm import may_stop_serving, prices_of
 from kschedx.advice.trial import Losses
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.rows.outcomes import Dip
-from kschedx.model.cluster.ownership import ordinal_of, pods_of, rollable_owner
+from kschedx.model.cluster.workloads.ownership import ordinal_of, pods_of, rollable_owner
+from kschedx.rows.outcomes import Dip
 
 
 class RestartPrice(Record):

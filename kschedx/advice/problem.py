@@ -13,21 +13,21 @@ from typing import TYPE_CHECKING
 
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.base.record import Record
-from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import is_one_per_node, pods_of
-from kschedx.model.cluster.revisions import template_of_revision
-from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import outdated_pod_keys
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import is_one_per_node, pods_of
+from kschedx.model.cluster.workloads.revisions import template_of_revision
+from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:
-    from kschedx.diagnosis.explain.history.culprit import Culprit
-    from kschedx.diagnosis.explain.investigation import Investigation
-    from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
+    from kschedx.diagnosis.history.culprit import Culprit
+    from kschedx.diagnosis.investigation import Investigation
+    from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 
 
 def is_in_rollout(item: Object | None, snapshot: Snapshot) -> bool:

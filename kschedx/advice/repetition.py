@@ -11,10 +11,10 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.words import inflect, join_few_names, noun_and_names
-from kschedx.diagnosis.rows.outcomes import describe_stop
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.rows.outcomes import describe_stop
+from kschedx.rows.row import Label, Row
 
 
 class Occasion(enum.Enum):

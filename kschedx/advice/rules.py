@@ -71,8 +71,8 @@ from kschedx.advice.trials.fix_rule import (
     FixRule,
 )
 from kschedx.advice.trials.recreation import recreates_refused_object
-from kschedx.model.cluster.claims import exclusive_claims
 from kschedx.model.cluster.mutations.example import stored_workload
+from kschedx.model.cluster.storage.claims import exclusive_claims
 
 _MANY_WORKLOADS: Final = 8
 """A fix that leaves this many workloads with the same risk is partial, even if none is better."""

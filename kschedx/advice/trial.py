@@ -10,10 +10,10 @@ from typing import NamedTuple, Self
 
 from kschedx.advice.repetition import Repetition
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.rows.outcomes import Dip
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.effect import Effect, harmed_effects
 from kschedx.replay.simulate.outcome import Outcome, StopCode
+from kschedx.rows.outcomes import Dip
 
 
 class Proof(enum.Enum):

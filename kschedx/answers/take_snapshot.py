@@ -9,35 +9,35 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from kschedx.answers.setup import Setup
+from kschedx.answers.question.setup import Setup
 from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.diagnosis.explain.reported.agreement import (
+from kschedx.diagnosis.reported.agreement import (
     AgreementStatus,
     ReplayedResult,
     compare_with_recorded,
 )
-from kschedx.diagnosis.explain.reported.recorded import without_names
-from kschedx.model.api.node import Node
-from kschedx.model.api.pod import Pod
-from kschedx.model.api.volcano import PodGroup
-from kschedx.model.cluster.history.saving import with_history
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.revisions import with_template_facts
-from kschedx.model.cluster.rollbacks import with_revisions_saved
-from kschedx.model.cluster.views import ClusterView
-from kschedx.model.snapshot import kinds
-from kschedx.model.snapshot.admission.field_owners import with_field_owners
-from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_saved
-from kschedx.model.snapshot.files.save import (
+from kschedx.diagnosis.reported.recorded import without_names
+from kschedx.input.files.save import (
     LARGE_PODS,
     encode_snapshot,
     trim_snapshot,
     with_short_digests,
 )
-from kschedx.model.snapshot.redact.redact import Redaction
+from kschedx.input.redact.redact import Redaction
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.volcano import PodGroup
+from kschedx.model.cluster.history.saving import with_history
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.workloads.revisions import with_template_facts
+from kschedx.model.cluster.workloads.rollbacks import with_revisions_saved
+from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.admission.field_owners import with_field_owners
+from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_saved
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.snapshot import SnapshotReport
 from kschedx.replay.engine.attempt import Attempt, Preemption
@@ -82,7 +82,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
     would change a scheduling result.
     """
     if setup.read_metrics is not None:
-        from kschedx.answers.live_use import with_metrics_to_save
+        from kschedx.answers.question.live_use import with_metrics_to_save
 
         snapshot = with_metrics_to_save(snapshot, setup)
     replayed_count = 0

@@ -28,12 +28,12 @@ from typer.core import TyperGroup
 from kschedx import __version__
 from kschedx.base.errors import EXIT_INPUT_UNUSABLE, EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.base.words import printable
-from kschedx.cli.command_line import ARGUMENTS
-from kschedx.cli.completion import completion_script
-from kschedx.cli.habits import option_hint, rewrite_kubectl_habits
-from kschedx.cli.kubectl_options import normalize_arguments
-from kschedx.cli.options import VERBOSE_KEY, Verbose
-from kschedx.cli.subcommand import Subcommand
+from kschedx.cli.arguments.command_line import ARGUMENTS
+from kschedx.cli.arguments.completion import completion_script
+from kschedx.cli.arguments.habits import option_hint, rewrite_kubectl_habits
+from kschedx.cli.arguments.kubectl_options import normalize_arguments
+from kschedx.cli.arguments.options import VERBOSE_KEY, Verbose
+from kschedx.cli.arguments.subcommand import Subcommand
 
 EXIT_INTERRUPTED: Final = 130
 EXIT_PIPE_CLOSED: Final = 141
@@ -74,7 +74,7 @@ COMMANDS: Final = (
     "mcp",
     "rbac",
 )
-"""The subcommands. "simulate-drain" is the function `simulate_drain` in `cli/simulate_drain.py`."""
+"""The subcommands. "simulate-drain" is `simulate_drain` in `commands/simulate_drain.py`."""
 _FUNCTIONS: Final = {"try": "try_commands"}
 """The function and module of each subcommand whose own name is not valid in Python."""
 SETTINGS: Final = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
@@ -171,7 +171,7 @@ def _build_group(
     ]
     for name in names:
         function_name = _FUNCTIONS.get(name) or name.replace("-", "_")
-        command = getattr(import_module(f"kschedx.cli.{function_name}"), function_name)
+        command = getattr(import_module(f"kschedx.cli.commands.{function_name}"), function_name)
         register = app.command(name, help=_help_text(command, program), cls=Subcommand)
         register((lambda: None) if only_listed else command)
     group = typer.main.get_command(app)

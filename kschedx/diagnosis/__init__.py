@@ -1,6 +1,7 @@
-"""Explains why a pod does not run, from the results of replaying its scheduler.
+"""Explains why a pod does not run: what blocks it, on which nodes, and whose fault that is.
 
-Code belongs here if it draws conclusions from a replay. `explain/` finds the diagnosis and whose
-fault it is. `rows/` has the labelled lines of which answers consist, such as "Needs: 2 cpu". Start
-with `explain/investigation.py`.
+A pod is explained in three steps. `replay.py` runs the model of the scheduler, and collects the
+results in an `Evidence` (`evidence.py`). `diagnoses/table.py` picks the diagnosis that matches the
+evidence. `investigation.py` then looks for the component or the change that is at fault, and
+assembles the answer. Start with `evidence.py`.
 """

@@ -14,7 +14,7 @@ from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import kind_spellings
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, RiskCode, RiskTopic, Verdict
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import find_kind
 
 _CODES: Final = (*(code for code in RiskCode if code is not RiskCode.REFUSED), *DoubtCode)

@@ -20,6 +20,7 @@ from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.findings.findings import Finding
 from kschedx.findings.finished_jobs import is_soon_deleted
+from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import LabelSelector, Object, ObjectMeta, StringMap
 from kschedx.model.api.node import Node, NodeStatus
@@ -35,15 +36,14 @@ from kschedx.model.api.selectors import (
     parse_label_selector,
 )
 from kschedx.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec, StorageClass
-from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import templates_of
-from kschedx.model.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE, RequiredNodeAffinity
+from kschedx.model.cluster.storage.claims import named_claims
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME
 from kschedx.model.snapshot import kinds
-from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims

@@ -13,7 +13,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.findings.findings import Finding
 from kschedx.model.api.meta import Object
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 
 API_VERSION: Final = "kschedx.io/v1"
 KIND: Final = "CheckBaseline"

@@ -11,12 +11,12 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic
+from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.cluster.ownership import templates_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.start_obstacles import is_valid_image
-from kschedx.model.snapshot.files.manifests import Manifests
+from kschedx.model.cluster.startup.start_obstacles import is_valid_image
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import templates_of
 
 _PLACEHOLDER: Final = lazy_compile(r"[$<{%#(\[]|[A-Z]{3}|__|@@|^ko://|[:@]$|:@")
 """Matches the signs of a variable, a word in capitals, and a tag or digest left open."""

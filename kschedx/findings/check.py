@@ -39,22 +39,22 @@ from kschedx.changes.verdicts.risk import (
     attribute_to_object,
     origin_of,
 )
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.findings.broken_images import as_error_if_image_is_broken
 from kschedx.findings.fields import places_of, with_fields
 from kschedx.findings.findings import Finding, FindingSearch, worse_than
 from kschedx.findings.finished_jobs import seconds_until_deleted
 from kschedx.findings.rules import NOT_CHECKED, finding_of, group_by_origin, is_error
 from kschedx.findings.unchecked_input import unchecked_input
+from kschedx.input.files.manifests import Manifests
+from kschedx.input.files.unrendered import VARIABLE
 from kschedx.model.api.core import Service
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.clock import format_duration
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.files.field_path import ManifestField
-from kschedx.model.snapshot.files.manifests import Manifests
-from kschedx.model.snapshot.files.unrendered import VARIABLE
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.rows.row import Label, Row
 
 Find = Callable[..., tuple[list[Finding], SimulatedApply]]
 """The function `find`, with its first two arguments already bound."""

@@ -11,10 +11,10 @@ from functools import cache
 from kschedx.base.record import replace
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.findings.findings import Finding
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.files.field_path import ManifestField
-from kschedx.model.snapshot.files.manifests import Manifests
-from kschedx.model.snapshot.files.sources import STDIN_NAME
+from kschedx.input.files.manifests import Manifests
+from kschedx.input.files.sources import STDIN_NAME
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
 
 
@@ -39,7 +39,7 @@ def with_fields(findings: Iterable[Finding], manifests: Manifests) -> Iterator[F
     A finding without such a field keeps the one that it has.
     """
     # This imports PyYAML, which JSON input does not otherwise need.
-    from kschedx.model.snapshot.files.field_positions import ManifestText
+    from kschedx.input.files.field_positions import ManifestText
 
     # With --stdin-filename, only `as_read` has the real line numbers.
     as_read = manifests.as_read or manifests

@@ -23,16 +23,16 @@ from kschedx.changes.deploy.target import WorkloadDifference
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import RiskTopic
-from kschedx.diagnosis.rows.effects import effect_sentence
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.files.field_path import ManifestField
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.simulate.effect import LastingLoss, lasting_losses
+from kschedx.rows.effects import effect_sentence
+from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
     from kschedx.advice.remedies.corrections.corrected import CorrectionResult

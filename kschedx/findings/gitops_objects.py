@@ -13,27 +13,27 @@ from kschedx.base.words import printable
 from kschedx.changes.detection.detectors.refused import risk_of_refusal
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.findings.findings import Finding, Severity
 from kschedx.findings.rules import finding_of
+from kschedx.input.files.field_positions import ManifestText
+from kschedx.input.files.gitops_objects import GitOpsObject
+from kschedx.input.files.manifests import Manifests
+from kschedx.input.repository.builds import as_json
+from kschedx.input.repository.plain_values import ABSENT, format_scalar, value_in
 from kschedx.model.api.validation import format_path
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.repository.builds import as_json
-from kschedx.model.repository.plain_values import ABSENT, format_scalar, value_in
-from kschedx.model.snapshot.files.field_path import ManifestField
-from kschedx.model.snapshot.files.field_positions import ManifestText
-from kschedx.model.snapshot.files.gitops_objects import GitOpsObject
-from kschedx.model.snapshot.files.manifests import Manifests
-from kschedx.replay.apiserver.gitops_validation import (
+from kschedx.model.snapshot.field_path import ManifestField
+from kschedx.replay.apiserver.validation.gitops_validation import (
     Consequence,
     GitOpsFault,
     faults_in,
     faults_in_generated,
     faults_in_name,
 )
-from kschedx.replay.apiserver.rules import RuleViolation
-from kschedx.replay.apiserver.validation import is_placeholder
+from kschedx.replay.apiserver.validation.refusals import is_placeholder
+from kschedx.replay.apiserver.validation.rules import RuleViolation
+from kschedx.rows.row import Label, Row
 
 _MAY_BE_PATCHED: Final = "a patch that this check does not include may set that field"
 _MAY_GET_VALUES: Final = "its chart was rendered with only its default values"

@@ -15,7 +15,7 @@ from kschedx.findings.accept import Acceptance
 from kschedx.findings.fail_on import FAIL_ON_VALUES, Strictness
 from kschedx.findings.findings import Finding, Severity
 from kschedx.findings.rules import RULE_BY_CODE
-from kschedx.model.snapshot.files.exclusions import Exclusions
+from kschedx.input.files.exclusions import Exclusions
 
 FILE: Final = ".kschedx.yaml"
 _FIELDS: Final = (

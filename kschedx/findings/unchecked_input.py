@@ -14,16 +14,16 @@ from kschedx.changes.deploy.manifests.plan import MUST_BE_RENDERED, UncheckedInp
 from kschedx.changes.detection.new_pods.unknowns import ABOUT_CUSTOM_RESOURCE, not_checked_origin
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import finding_of
-from kschedx.model.cluster.command_line import (
+from kschedx.input.files.manifest_builder import RENDER_IT_YOURSELF
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.printed_commands import pipe_into_check_command
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.files.manifest_builder import RENDER_IT_YOURSELF
+from kschedx.model.cluster.wording.printed_commands import pipe_into_check_command
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
+from kschedx.rows.row import Label, Row
 
 _CREATED_BY_OPERATOR: Final = "only an operator knows the pods of a custom resource"
 _REASON_BY_KIND: Final = {"ApplicationSet": "the Applications that it generates are not rendered"}

@@ -21,7 +21,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import admit_pod
-from kschedx.model.cluster.round_amounts import round_amounts, round_up
+from kschedx.model.cluster.wording.round_amounts import round_amounts, round_up
 from kschedx.model.snapshot.admission.admit import Admission
 
 GI = 1 << 30

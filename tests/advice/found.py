@@ -6,14 +6,14 @@ from kschedx.advice.pipeline import advise
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod, solve_pod_further
 from kschedx.advice.searches.solver import SolverSearch
 from kschedx.advice.wording.fixes import wording_for
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.scheduler import Scheduler
+from kschedx.rows.row import Label
 from tests.builders import replay, snapshot
 
 

@@ -4,9 +4,9 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import Fix
 from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.outcomes import Dip
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.rows.outcomes import Dip
 from tests.replay.simulate.clusters import node, pod, stateful_set
 
 EVICTS = {"trial": Trial(price=Price(victims=("default/a",)))}

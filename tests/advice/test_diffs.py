@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from kschedx.advice.kubectl.diffs import diff_of
+from kschedx.input.files.settings_file import read_value
 from kschedx.model.api.json_patch import patched_document
-from kschedx.model.snapshot.files.yaml_values import read_value
 
 A, B = {"name": "a", "resources": {"requests": {"cpu": "2"}}}, {"name": "b"}
 LOWER = {"name": "a", "resources": {"requests": {"cpu": "500m"}}}

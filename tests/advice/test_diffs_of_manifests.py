@@ -7,7 +7,7 @@ import yaml
 
 from kschedx.advice.kubectl.as_written import ObjectChange
 from kschedx.advice.kubectl.diffs import diff_of_manifest, object_diff
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from tests.grid.cells import cell_named
 from tests.questions import ask
 

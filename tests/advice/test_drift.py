@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
+from kschedx.input.live.read import read_cluster
 from kschedx.model.api.other_object import OtherObject
-from kschedx.model.snapshot.live.read import read_cluster
 from tests.advice.managed import ARGO, HELM, lower_request, write_cluster
-from tests.model.snapshot.live.listing_server import ListingServer
+from tests.input.live.listing_server import ListingServer
 from tests.questions import ask
 from tests.replay.simulate.clusters import stateful_set
 

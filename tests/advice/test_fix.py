@@ -17,15 +17,15 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.wording.fixes import describe_fix, wording_for
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.node import Taint
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.render.text.card import write_what_to_do
 from kschedx.output.render.text.fixes import render_fix
 from kschedx.output.render.text.page import Page, Style
 from kschedx.output.reports.cards.card import WhatToDo
 from kschedx.replay.simulate.outcome import Evictions, Outcome, Stop, StopCode
+from kschedx.rows.row import Label
 from tests.advice.found import texts
 from tests.builders import cluster, node, pod
 from tests.command_lines import command_line

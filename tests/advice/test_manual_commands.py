@@ -8,8 +8,8 @@ from kschedx.advice.edits.manual import LOSES_DATA
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.workloads.refusals import permission_step
 from kschedx.cli.main import run
-from kschedx.model.snapshot.files.yaml_values import read_value
-from tests.diagnosis.explain.diagnoses import storage_cases as storage
+from kschedx.input.files.settings_file import read_value
+from tests.diagnosis.diagnoses import storage_cases as storage
 from tests.form import form_faults
 from tests.model.ecosystem.products import items_of
 from tests.questions import FIXTURES, ask

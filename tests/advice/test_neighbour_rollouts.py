@@ -1,7 +1,7 @@
 """A fix that starts the rollout of another workload says if that gets stuck."""
 
-from tests.diagnosis.explain.cards import parts_of
-from tests.diagnosis.explain.leads.incidents import (
+from tests.diagnosis.cards import parts_of
+from tests.diagnosis.leads.incidents import (
     OLD,
     READY,
     REFUSED,

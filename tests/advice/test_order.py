@@ -14,7 +14,7 @@ from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.outcomes import Dip
+from kschedx.rows.outcomes import Dip
 from tests import builders
 from tests.advice.amount_cases import kinds_of_edit
 from tests.advice.found import fixes_for

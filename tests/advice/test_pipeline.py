@@ -15,7 +15,7 @@ from tests.advice.cards import of_cell
 from tests.changes.detection.changes import CHANGES
 from tests.differences.questions import recorded_questions
 from tests.grid.cells import CELLS
-from tests.model.repository.trees import CLUSTER, chart, needs_programs, write
+from tests.input.repository.trees import CLUSTER, chart, needs_programs, write
 from tests.questions import ask, shared_reading
 from tests.sample import PARTS, part_of
 

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 import pytest
 
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.scheduling import PriorityClass
+from kschedx.rows.row import Label
 from tests.advice.found import fixes_for, texts
 from tests.builders import node, pod
 

@@ -12,7 +12,7 @@ import pytest
 
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.base.record import replace
-from kschedx.model.cluster.printed_commands import patch_command
+from kschedx.model.cluster.wording.printed_commands import patch_command
 from tests.advice.cards import answer_of, of_cell, output_of
 from tests.advice.promises import (
     KNOWN_FAULTS,

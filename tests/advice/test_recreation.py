@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from kschedx.model.cluster.printed_commands import replace_command
+from kschedx.model.cluster.wording.printed_commands import replace_command
 from tests.advice.cards import answer_of, asked, output_of, why
 from tests.advice.objects import (
     claim_volume,

@@ -11,9 +11,9 @@ from kschedx.advice.lasting_fix import with_repetitions
 from kschedx.advice.problem import Problem
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.outcomes import OutcomeSimulator
-from kschedx.answers.setup import control_plane_of
+from kschedx.answers.question.setup import control_plane_of
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.outcome import Outcome
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, choice, cluster, deployment, node

@@ -6,8 +6,8 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.trials.request_limits import highest_request_rows
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.placement import HOSTNAME
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from tests.advice.cards import why
 from tests.builders import node, pod, setup, snapshot
 from tests.replay.simulate import clusters

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.diagnosis.explain.placement_rules import affinity
+from tests.diagnosis.placement_rules import affinity
 from tests.questions import ask
 from tests.replay.simulate import operators
 from tests.replay.simulate.argo_clusters import canary, rollout

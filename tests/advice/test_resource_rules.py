@@ -4,12 +4,12 @@ from typing import Any
 
 import pytest
 
-from kschedx.diagnosis.rows.row import Label
 from kschedx.output.reports.explanation import Explanation
+from kschedx.rows.row import Label
 from tests.advice.found import texts
 from tests.advice.operated import field_in, why
-from tests.diagnosis.explain.custom_kinds import explained, said
-from tests.diagnosis.explain.placement_rules import HOSTNAME, REQUIRED
+from tests.diagnosis.custom_kinds import explained, said
+from tests.diagnosis.placement_rules import HOSTNAME, REQUIRED
 from tests.replay.simulate import operators
 from tests.replay.simulate.clusters import Raw, deployment, node, pod
 from tests.replay.simulate.operators import ECK, owned, resource

@@ -7,14 +7,14 @@ import pytest
 
 from kschedx.advice.edits.deletions import DeletePods
 from kschedx.advice.harm import prices_of
-from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.restart_groups import pods_stopped_with
+from kschedx.model.cluster.workloads.restart_groups import pods_stopped_with
+from kschedx.rows.row import Label
 from tests.advice.found import texts
 from tests.advice.operated import why
 from tests.advice.restart_groups import ANNOTATION, crowded, groups
 from tests.builders import replay
-from tests.diagnosis.explain.custom_kinds import explained, group, said
+from tests.diagnosis.custom_kinds import explained, group, said
 from tests.questions import ask
 from tests.replay.simulate.clusters import Raw, cluster, node, pod
 from tests.replay.simulate.custom_workloads import leader_worker_set

@@ -22,10 +22,10 @@ from kschedx.advice.rules import FIX_RULES, REASON_BY_RULE
 from kschedx.advice.trial import Proof, Trial
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
-from kschedx.diagnosis.explain.history.culprit import Culprit
+from kschedx.diagnosis.history.change import ChangeCode, RecentChange, Suspect
+from kschedx.diagnosis.history.culprit import Culprit
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from tests.advice.order_cases import DOWN, EVICTS, after_deadlock, in_part, option
 from tests.builders import replay
 from tests.questions import ask_about

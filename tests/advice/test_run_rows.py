@@ -7,7 +7,7 @@ import pytest
 
 from kschedx.advice.commands.run_rows import command_rows, script
 from kschedx.advice.edits.edit import Step
-from kschedx.diagnosis.rows.row import Label
+from kschedx.rows.row import Label
 from tests.command_lines import command_line
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment, node, spec

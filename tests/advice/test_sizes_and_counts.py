@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.base.words import join_best_node_names
-from tests.diagnosis.explain.custom_kinds import explained, said
+from tests.diagnosis.custom_kinds import explained, said
 from tests.replay.simulate.clusters import node, pod
 
 

@@ -7,9 +7,9 @@ import msgspec
 import pytest
 
 from kschedx.advice.edits.workloads import ReduceReplicas
-from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.rows.row import Label
 from tests.advice.found import fixes_for, progress, texts
 from tests.builders import budget, cluster, node, pod
 

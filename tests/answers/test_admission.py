@@ -9,9 +9,9 @@ import shlex
 
 import pytest
 
-from kschedx.diagnosis.explain.kueue.clauses import describe_gap
+from kschedx.diagnosis.kueue.clauses import describe_gap
+from kschedx.input.files.settings_file import read_value
 from kschedx.model.api.json_patch import patched_document
-from kschedx.model.snapshot.files.yaml_values import read_value
 from kschedx.replay.kueue.results import KueueGap, UncheckedPart
 from tests.case_files import KUEUE_CASES as CASES
 from tests.cases.patterns import first_lines, matched, numbered_fixes, unmatched

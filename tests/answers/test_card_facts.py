@@ -5,9 +5,9 @@ import re
 
 import pytest
 
-from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.autoscaling.rows import scale_up_rows
-from kschedx.model.cluster.units import Unit
+from kschedx.diagnosis.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.autoscaling.rows import scale_up_rows
+from kschedx.model.cluster.wording.units import Unit
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import GroupAnswer, Obstacle, ScaleUp
 from kschedx.replay.engine.causes.cause import Cause

@@ -1,6 +1,6 @@
 """The overview begins with the largest incident, and names its zone, pool or component."""
 
-from tests.diagnosis.explain.leads import incidents
+from tests.diagnosis.leads import incidents
 from tests.replay.simulate.clusters import Raw, deployment, node, pod, stateful_set
 from tests.replay.simulate.drains import HOST, ZONE, answer, with_volumes
 

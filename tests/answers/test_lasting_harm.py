@@ -11,8 +11,8 @@ import pytest
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.remedies.roll_back import rollback_fix
 from kschedx.advice.trials.outcomes import OutcomeSimulator
-from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.answers.setup import control_plane_of
+from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
+from kschedx.answers.question.setup import control_plane_of
 from kschedx.cli.main import run
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.statefulset import StatefulSet

@@ -2,9 +2,9 @@
 
 import pytest
 
-from kschedx.answers.upgrade_list import simulate_all
+from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.base.errors import KschedxError
-from kschedx.model.snapshot.redact.redact import Redaction
+from kschedx.input.redact.redact import Redaction
 from kschedx.replay.simulate.named_pods import derive_operator_workloads
 from tests.replay.simulate import operators
 from tests.replay.simulate.clusters import choice, cluster, deployment, node, options, pod

@@ -5,8 +5,8 @@ import pytest
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.cards.card import WhatToDo
+from kschedx.rows.row import Label, Row
 from tests.advice.cards import manifest_of, output_of
 from tests.advice.objects import cron_job, with_container
 from tests.questions import ask_about

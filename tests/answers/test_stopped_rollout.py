@@ -5,8 +5,8 @@ from typing import Any
 
 import msgspec
 
-from kschedx.answers.why import WhyQuestion, why
-from kschedx.diagnosis.explain.situation import Situation
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.deployment import Deployment

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.diagnosis.explain.leads import incidents
+from tests.diagnosis.leads import incidents
 from tests.form import form_faults
 from tests.questions import QUESTIONS, REPORTS, Answer, ask
 from tests.replay.simulate.clusters import (

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from kschedx.answers.take_snapshot import take_snapshot
+from kschedx.input.redact import public_words
+from kschedx.input.redact.pseudonyms import split_image
 from kschedx.model.api.release import parse_release
-from kschedx.model.snapshot.redact import public_words
-from kschedx.model.snapshot.redact.pseudonyms import split_image
 from kschedx.replay.schedulers.kube.configuration import KubeConfiguration, parse_configuration
 from tests.builders import setup as setup_of
 from tests.judges.kube_scheduler.generate.cases import cases

@@ -2,9 +2,9 @@
 
 import pytest
 
-from kschedx.answers.pod_groups import why_group_or_queue
-from kschedx.answers.targets import find_node, find_pod_named, find_target
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.pod_groups import why_group_or_queue
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.answers.question.targets import find_node, find_pod_named, find_target
 from kschedx.base.errors import KschedxError
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.workloads.deployment import Deployment

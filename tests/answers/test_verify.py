@@ -7,16 +7,16 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.setup import set_up
-from kschedx.answers.verify import verify
+from kschedx.answers.pending.verify import verify
+from kschedx.answers.question.setup import set_up
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
+from kschedx.diagnosis.reported.agreement import AgreementStatus
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.api.release import parse_release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.output.reports.verify import VerifyReport
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.builders import node, pod, snapshot

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.answers.watch import watch
+from kschedx.answers.pending.watch import watch
+from kschedx.input.live.lister import Lister
 from kschedx.model.api.release import Release
-from kschedx.model.snapshot.live.lister import Lister
 from tests.answers.moving_clusters import (
     Item,
     at,
@@ -26,9 +26,9 @@ from tests.answers.moving_clusters import (
     workload,
 )
 from tests.builders import setup
+from tests.input.live.listing_server import ListingServer
+from tests.input.live.tls_server import CERTIFICATE, tls_server, write_kubeconfig
 from tests.loading import load
-from tests.model.snapshot.live.listing_server import ListingServer
-from tests.model.snapshot.live.tls_server import CERTIFICATE, tls_server, write_kubeconfig
 from tests.questions import ask, ask_about
 
 RECOVERS = "recovers-by-itself"

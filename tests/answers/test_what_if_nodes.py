@@ -5,8 +5,8 @@ from collections import Counter
 
 import pytest
 
+from kschedx.input.files.load import read_files
 from kschedx.model.api.node import Node
-from kschedx.model.snapshot.files.load import read_files
 from tests.questions import ask, ask_about
 from tests.replay.autoscalers.cloud_clusters import ZONE, gke, node, pod
 

@@ -6,11 +6,11 @@ from typing import Any
 import msgspec
 import pytest
 
-from kschedx.answers.replay import Replay
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.replay import Replay
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
-from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.reported.agreement import AgreementStatus
+from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import from_labels, parse_selector_text

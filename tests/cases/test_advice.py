@@ -14,7 +14,7 @@ import shlex
 import pytest
 import yaml
 
-from kschedx.model.repository.plain_values import with_json_patch
+from kschedx.input.repository.plain_values import with_json_patch
 from tests.case_files import ADVICE_CASES, FIXTURES
 from tests.cases.patterns import first_lines, first_numbered_fix, matched, numbered_fixes, unmatched
 from tests.changes.detection.manifests import saved

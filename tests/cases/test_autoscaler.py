@@ -5,11 +5,11 @@ from typing import Final
 
 import pytest
 
-from kschedx.answers.setup import set_up
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.answers.question.setup import set_up
+from kschedx.input.redact.redact import Redaction
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.snapshot.redact.redact import Redaction
 from kschedx.output.render.text.page import Style
 from kschedx.output.render.text.why import render_why
 from kschedx.replay.schedulers.choice import SchedulerChoice

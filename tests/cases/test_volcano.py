@@ -7,9 +7,9 @@ from typing import Final
 import pytest
 import yaml
 
-from kschedx.answers.pod_groups import why_group_or_queue
-from kschedx.answers.setup import set_up
-from kschedx.answers.why import WhyQuestion
+from kschedx.answers.pending.pod_groups import why_group_or_queue
+from kschedx.answers.pending.why import WhyQuestion
+from kschedx.answers.question.setup import set_up
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.release import Release
 from kschedx.output.render.json import render_json
@@ -18,7 +18,7 @@ from kschedx.output.render.text.pod_groups import render_group
 from kschedx.output.reports.pod_groups import PodGroupReport
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.cases.expected_volcano import CASES, EXPECTED
-from tests.diagnosis.explain.leads.incidents import Raw, containers, made, node, owned_by, save
+from tests.diagnosis.leads.incidents import Raw, containers, made, node, owned_by, save
 from tests.form import form_faults, too_wide
 from tests.judges.fixes.follow_volcano import follow
 from tests.loading import load

@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.input.files.settings_file import read_value
 
 ACTION = Path(__file__).parents[2] / "action.yml"
 

@@ -3,10 +3,10 @@
 import json
 from typing import NamedTuple
 
+from kschedx.input.live.client import HttpResponse
 from kschedx.model.api.served_kinds import is_namespaced, served_kinds
-from kschedx.model.snapshot.live.client import HttpResponse
 from tests.cli.named_server import Server
-from tests.model.snapshot.live.listing_server import LIST, plural_of
+from tests.input.live.listing_server import LIST, plural_of
 
 
 class Sent(NamedTuple):

@@ -1,6 +1,6 @@
 """A stand-in for an API server that has nothing but an address."""
 
-from tests.model.snapshot.live.listing_server import ListingServer
+from tests.input.live.listing_server import ListingServer
 
 
 class Server(ListingServer):

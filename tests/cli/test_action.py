@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.input.files.settings_file import read_value
 from tests.cli.action import ACTION, act
 from tests.findings.sets import COMPLETE, node, workload
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.cli.completion import completion_script
-from kschedx.model.snapshot.files.sources import example_names
+from kschedx.cli.arguments.completion import completion_script
+from kschedx.input.files.sources import example_names
 
 BASH = shutil.which("bash")
 pytestmark = pytest.mark.skipif(BASH is None, reason="no bash here")

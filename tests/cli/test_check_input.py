@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.input.files.settings_file import read_value
 from tests.findings.sets import (
     COMPLETE,
     budget,
@@ -40,7 +40,7 @@ INSTALLED = Path(__file__).parents[1] / "fixtures" / "manifests" / "argocd-ha-in
 def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (tmp_path / "cluster.yaml").write_text(COMPLETE + node("a") + node("b"))
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("PATH", "")  # tests/model/repository has the programs that render
+    monkeypatch.setenv("PATH", "")  # tests/input/repository has the programs that render
     return tmp_path
 
 

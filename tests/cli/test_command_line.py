@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.cli.command_line import ARGUMENTS, repeatable_arguments
+from kschedx.cli.arguments.command_line import ARGUMENTS, repeatable_arguments
 from tests.questions import FIXTURES, ask
 
 

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from kschedx.model.snapshot.live.access import ClusterAccess
+from kschedx.input.live.access import ClusterAccess
 from tests.cli.named_server import Server
-from tests.model.snapshot.live.tls_server import write_kubeconfig
+from tests.input.live.tls_server import write_kubeconfig
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, deployment, node, pod
 from tests.replay.simulate.operators import owned

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 import kschedx
-from kschedx.cli import completion
-from kschedx.cli.completion import complete_file
+from kschedx.cli.arguments import completion
+from kschedx.cli.arguments.completion import complete_file
 from kschedx.cli.kubectl_plugin import kubectl_complete
 from kschedx.cli.main import COMPLETE_VARIABLE, run
-from kschedx.model.snapshot.files.sources import example_names
+from kschedx.input.files.sources import example_names
 from tests.replay.simulate.operators import resource
 
 EXAMPLE = "-f example:pending"

@@ -8,11 +8,11 @@ import pytest
 import yaml
 
 from kschedx.changes.deploy.helm.revisions import ReleaseName, RevisionContent
-from kschedx.model.snapshot.live.access import ClusterAccess
+from kschedx.input.live.access import ClusterAccess
 from tests.cli.judging_server import JudgingServer
+from tests.input.live.tls_server import write_kubeconfig
 from tests.judges.live import admission
 from tests.judges.live.admission import apply
-from tests.model.snapshot.live.tls_server import write_kubeconfig
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment, node
 from tests.screens import flat

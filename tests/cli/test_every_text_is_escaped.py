@@ -15,7 +15,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kschedx.cli.main import run
-from kschedx.model.snapshot.files.yaml_values import documents
+from kschedx.model.snapshot.yaml_values import documents
 from tests.every_field import cluster, with_readable_namespaces
 from tests.laws import costly_law
 

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.watch import watch
+from kschedx.answers.pending.watch import watch
+from kschedx.cli.arguments.options import Display, Sources
 from kschedx.cli.main import run
-from kschedx.cli.options import Display, Sources
-from kschedx.cli.reading import read_cluster_and_setup
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.cli.sources.reading import read_cluster_and_setup
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.schedulers.kube.plugins.dynamic_resources import DynamicResources
 from kschedx.replay.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit

@@ -6,9 +6,9 @@ import sys
 
 import pytest
 
-from kschedx.model.snapshot.live.access import ClusterAccess
+from kschedx.input.live.access import ClusterAccess
 from tests.cli.named_server import Server
-from tests.model.snapshot.live.tls_server import write_kubeconfig
+from tests.input.live.tls_server import write_kubeconfig
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment, node, pod
 

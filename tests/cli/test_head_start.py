@@ -9,12 +9,12 @@ import pytest
 
 from benchmarks.clusters import large
 from kschedx.cli.main import run
-from kschedx.model.cluster.views import ViewBuilder
-from kschedx.model.snapshot.files import parts
-from kschedx.model.snapshot.live import lister
-from kschedx.model.snapshot.live.access import ClusterAccess
-from kschedx.model.snapshot.live.client import HttpResponse
-from tests.model.snapshot.live.scripted_server import lost
+from kschedx.input.files import parts
+from kschedx.input.live import lister
+from kschedx.input.live.access import ClusterAccess
+from kschedx.input.live.client import HttpResponse
+from kschedx.model.cluster.views.cluster_view import ViewBuilder
+from tests.input.live.scripted_server import lost
 
 BLOCK = 20_000
 KUBECONFIG = {

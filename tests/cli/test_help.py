@@ -6,8 +6,8 @@ from collections.abc import Callable
 
 import pytest
 
+from kschedx.cli.arguments.subcommand import EVERYDAY_OPTIONS
 from kschedx.cli.main import COMMANDS, command_group_for, run
-from kschedx.cli.subcommand import EVERYDAY_OPTIONS
 
 Help = Callable[..., str]
 PLUGIN = "kubectl schedx"

@@ -13,20 +13,20 @@ import kschedx
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.base.record import replace
-from kschedx.cli.completion import complete_pod
+from kschedx.cli.arguments.completion import complete_pod
 from kschedx.cli.main import run
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.output.render.brief import render_brief
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Style
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.printable import printable_report
+from kschedx.rows.row import Label, Row
 from tests.builders import RELEASE, setup
 from tests.cli.hostile_text import BAD, CI_COMMAND
 from tests.loading import load
@@ -193,7 +193,7 @@ def test_markup_from_a_cluster_is_shown_as_it_is(
     colour: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(
-        "kschedx.cli.writing.style_of_stdout", lambda *_, **__: Style(colour=colour)
+        "kschedx.cli.printing.writing.style_of_stdout", lambda *_, **__: Style(colour=colour)
     )
     value, file = "[bold]x\x1b[8m::error::forged", tmp_path / "[red]a.json"
     items = [node("n1"), pod("p", "1", nodeSelector={"disk": value})]

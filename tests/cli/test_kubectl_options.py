@@ -2,9 +2,9 @@
 
 import pytest
 
-from kschedx.cli.kubectl_options import KubectlOptions, normalize_arguments
+from kschedx.cli.arguments.kubectl_options import KubectlOptions, normalize_arguments
+from kschedx.cli.arguments.options import Sources
 from kschedx.cli.main import COMMANDS, run
-from kschedx.cli.options import Sources
 
 LINES = {
     "why big -n team": "why big -n team",

@@ -12,7 +12,7 @@ import typer
 from kschedx import __version__
 from kschedx.base.errors import KschedxError
 from kschedx.cli import main as command_line
-from kschedx.cli.options import Verbose
+from kschedx.cli.arguments.options import Verbose
 
 
 @pytest.fixture

@@ -13,11 +13,11 @@ import pytest
 from mcp import Client, MCPError, StdioServerParameters
 from mcp.types import TextContent
 
-from kschedx.cli import mcp
+from kschedx.cli.agents.mcp_tools import create_server
+from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
+from kschedx.cli.commands import mcp
 from kschedx.cli.main import run
-from kschedx.cli.mcp_tools import create_server
-from kschedx.cli.options import AutoscalerOptions, Display, Sources
-from kschedx.cli.rereading import Rereader
+from kschedx.cli.sources.rereading import Rereader
 from tests.questions import REPORTS, ask
 from tests.replay.simulate.clusters import deployment, node, stateful_set
 

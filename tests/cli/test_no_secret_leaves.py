@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kschedx.base.credentials import without_credentials
-from kschedx.model.cluster.revisions import TEMPLATE_FACTS
+from kschedx.model.cluster.workloads.revisions import TEMPLATE_FACTS
 from kschedx.model.ecosystem.owner_kind import POD_SPEC, Scalar
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
 from kschedx.model.snapshot.custom_resources import shape_of

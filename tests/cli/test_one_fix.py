@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.input.files.settings_file import read_value
 from tests.changes.detection.manifests import deployment, running
 from tests.questions import ask
 from tests.screens import Screen

@@ -6,8 +6,8 @@ from typing import Annotated, NamedTuple, get_type_hints
 import pytest
 import typer
 
+from kschedx.cli.arguments.options import with_option_groups
 from kschedx.cli.main import COMMANDS, run
-from kschedx.cli.options import with_option_groups
 
 Colour = Annotated[str, typer.Option("--colour")]
 

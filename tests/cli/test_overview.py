@@ -281,7 +281,7 @@ def test_new_fault_of_a_serving_workload_comes_before_those_of_yesterday(why: Wh
 
 
 def test_overview_of_a_very_large_cluster_searches_for_no_fix(why: Why, monkeypatch) -> None:
-    monkeypatch.setattr("kschedx.answers.overview_fixes.MAX_PODS_TO_SIMULATE", 3)
+    monkeypatch.setattr("kschedx.answers.overview.fixes.MAX_PODS_TO_SIMULATE", 3)
 
     assert why(TWO_CAUSES, "-o", "json") == why(TWO_CAUSES, "-o", "json", "--no-fixes")
 

@@ -7,9 +7,9 @@ from unittest import mock
 
 import pytest
 
-from kschedx.cli import progress
 from kschedx.cli.main import run
-from kschedx.model.snapshot.files.sources import load_documents
+from kschedx.cli.printing import progress
+from kschedx.input.files.sources import load_documents
 
 
 class Terminal(io.StringIO):
@@ -86,12 +86,12 @@ def test_progress_bar_names_the_current_step(
 def test_watch_shows_progress_only_for_its_first_answer(monkeypatch):
     terminal = terminal_without_delay(monkeypatch)
     watcher = mock.Mock(wraps=progress.progress_bar)
-    monkeypatch.setattr("kschedx.cli.watch.progress_bar", watcher)
-    monkeypatch.setattr("kschedx.cli.rereading.Rereader.changed", True)
+    monkeypatch.setattr("kschedx.cli.commands.watch.progress_bar", watcher)
+    monkeypatch.setattr("kschedx.cli.sources.rereading.Rereader.changed", True)
     # It would scan the answers that all tests of this process share.
     monkeypatch.setattr("kschedx.cli.garbage_collection.free_old_snapshots", lambda: None)
     clock = mock.Mock(wraps=time, **{"sleep.side_effect": [None, KeyboardInterrupt]})
-    monkeypatch.setattr("kschedx.cli.watch.time", clock)
+    monkeypatch.setattr("kschedx.cli.commands.watch.time", clock)
 
     assert run(["watch", "-f", "example:pending", "--port", "0"]) == 0
 

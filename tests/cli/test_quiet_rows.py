@@ -9,7 +9,7 @@ from kschedx.advice.commands.run_rows import command_rows
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from tests.command_lines import command_line
 from tests.questions import ask
 from tests.replay.simulate.clusters import Raw, daemon_set, deployment, node, pod

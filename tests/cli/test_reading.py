@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.main import run
-from kschedx.cli.reading import parse_feature_gates
+from kschedx.cli.sources.reading import parse_feature_gates
 
 GATES: dict[str, tuple[tuple[str, ...], dict[str, bool]]] = {
     "none": ((), {}),

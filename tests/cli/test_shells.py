@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.cli.completion import completion_script
+from kschedx.cli.arguments.completion import completion_script
 from tests.replay.simulate.clusters import Raw, node, pod
 
 ROOT = Path(__file__).parents[2]

@@ -9,8 +9,8 @@ from typing import Any
 import jsonschema
 import pytest
 
+from kschedx.cli.arguments.options import parse_duration_option
 from kschedx.cli.main import run
-from kschedx.cli.options import parse_duration_option
 
 SCHEMAS = Path(__file__).parents[2] / "docs" / "schema"
 FIXTURES = Path(__file__).parents[1] / "fixtures" / "snapshot"

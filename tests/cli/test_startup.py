@@ -12,8 +12,8 @@ import pytest
 from benchmarks.clusters import large
 from benchmarks.clusters.objects import write_list
 from kschedx import __version__
-from tests.model.repository.trees import deployment
-from tests.model.snapshot.live.tls_server import empty_lists, tls_server, write_kubeconfig
+from tests.input.live.tls_server import empty_lists, tls_server, write_kubeconfig
+from tests.input.repository.trees import deployment
 from tests.questions import ask
 
 HEAVY = ("kubernetes", "urllib3", "yaml", "msgspec", "mcp", "socketserver")
@@ -75,14 +75,13 @@ def test_a_small_why_loads_no_slow_library_that_it_does_not_use(tmp_path: Path) 
 
 
 def test_modules_of_why_load_neither_the_fixes_of_rollouts_nor_the_code_for_manifests() -> None:
-    modules = (
-        "kschedx.answers.why, kschedx.output.render.text.why, kschedx.output.render.text.pod_groups"
-    )
+    render = "kschedx.output.render.text"
+    modules = f"kschedx.answers.pending.why, {render}.why, {render}.pod_groups"
     command = [sys.executable, "-X", "importtime", "-c", f"import {modules}"]
     ended = subprocess.run(command, capture_output=True, text=True, check=True)
 
     assert "kschedx.changes.scenarios.rollout.fixes" not in ended.stderr
-    assert "kschedx.model.snapshot.files.manifests" not in ended.stderr
+    assert "kschedx.input.files.manifests" not in ended.stderr
 
 
 def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
@@ -96,19 +95,19 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
         "kschedx.changes.detection",
     )
     unneeded = (
-        "kschedx.answers.admission",
-        "kschedx.answers.excerpt_subject",
-        "kschedx.answers.pod_groups",
+        "kschedx.answers.pending.admission",
+        "kschedx.answers.pending.excerpt_subject",
+        "kschedx.answers.pending.pod_groups",
         "kschedx.replay.autoscalers.karpenter.",
         "kschedx.model.cel",
-        "kschedx.model.cluster.pod_groups",
+        "kschedx.model.cluster.scheduling.pod_groups",
         "kschedx.model.ecosystem.kueue",
         "kschedx.replay.engine.causes.queues",
-        "kschedx.diagnosis.explain.diagnoses.devices",
-        "kschedx.diagnosis.explain.diagnoses.kubelet.containers",
-        "kschedx.diagnosis.explain.diagnoses.kubelet.sandbox",
-        "kschedx.diagnosis.explain.diagnoses.workloads",
-        "kschedx.diagnosis.explain.gang",
+        "kschedx.diagnosis.diagnoses.devices",
+        "kschedx.diagnosis.diagnoses.kubelet.containers",
+        "kschedx.diagnosis.diagnoses.kubelet.sandbox",
+        "kschedx.diagnosis.diagnoses.workloads",
+        "kschedx.diagnosis.gang",
         "kschedx.advice.edits.queues",
         "kschedx.advice.commands.resource_patch",
         "kschedx.replay.kueue",
@@ -122,7 +121,7 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
         "kschedx.replay.simulate.sessions",
     )
 
-    assert "kschedx.diagnosis.explain.diagnoses.table" in loaded
+    assert "kschedx.diagnosis.diagnoses.table" in loaded
     assert [name for name in loaded if name.startswith(unneeded)] == []
     assert [name for name in before_fixes if name.startswith(only_for_commands_of_fixes)] == []
 
@@ -170,14 +169,14 @@ def test_code_that_is_loaded_late_gives_the_same_answer(example):
 
 def test_modules_of_a_simulation_load_neither_all_diagnoses_nor_yaml() -> None:
     modules = (
-        "kschedx.answers.upgrade, kschedx.output.render.text.upgrade, "
+        "kschedx.answers.rollouts.upgrade, kschedx.output.render.text.upgrade, "
         "kschedx.replay.schedulers.volcano.scheduler"
     )
     command = [sys.executable, "-c", f"import sys, {modules}; print(*sys.modules)"]
     loaded = subprocess.run(command, capture_output=True, text=True, check=True).stdout.split()
 
     assert "kschedx.replay.simulate.world" in loaded
-    assert "kschedx.diagnosis.explain.diagnoses.table" not in loaded
+    assert "kschedx.diagnosis.diagnoses.table" not in loaded
     assert "yaml" not in loaded
 
 
@@ -231,5 +230,5 @@ def test_a_check_that_passes_loads_no_diagnoses_and_no_reader_of_scripts(tmp_pat
 
     loaded = modules_loaded_by(["check", str(tmp_path), "--no-cluster"])
 
-    assert "kschedx.answers.check" in loaded
+    assert "kschedx.answers.manifests.check" in loaded
     assert [name for name in loaded if re.search(r"\.diagnoses\.|\.kubectl\.reader", name)] == []

@@ -15,11 +15,11 @@ from urllib.request import urlopen
 
 import pytest
 
-from kschedx.answers.watch import watch
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.watch import watch
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.cli.main import run
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.input.files.settings_file import read_value
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.output.render.prometheus import render_metrics
 from kschedx.output.reports.watch import PendingWorkload, WatchReport
 from tests.builders import RELEASE, node, pod, setup, snapshot

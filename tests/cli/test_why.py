@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.model.snapshot.files.sources import example_names
+from kschedx.input.files.sources import example_names
 from tests.screens import Screen
 
 API_7 = ("why", "prod/api-7", "-f", "example:pending")

@@ -14,10 +14,10 @@ import typer
 import kschedx
 from kschedx.base.published import HIDDEN
 from kschedx.cli import main
-from kschedx.cli.mcp_tools import create_server
-from kschedx.cli.options import AutoscalerOptions, Display, Sources
-from kschedx.cli.rereading import Rereader
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.cli.agents.mcp_tools import create_server
+from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
+from kschedx.cli.sources.rereading import Rereader
+from kschedx.input.files.settings_file import read_value
 from kschedx.output.render.json import camel_case
 from kschedx.output.render.prometheus import render_metrics
 from kschedx.output.reports.watch import PendingWorkload, WatchReport

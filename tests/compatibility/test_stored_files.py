@@ -10,11 +10,11 @@ import msgspec
 import pytest
 
 from kschedx.cli.main import run
+from kschedx.input.files.load import read_files
 from kschedx.model.api.pod import _IMPLIED_BY_READY
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.ecosystem.tool_options import ARGO_CD_FORCE
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
-from kschedx.model.snapshot.files.load import read_files
 from tests.changes.detection.recordings import risks_of, tried
 
 FOLDER = Path(__file__).parents[1] / "fixtures" / "compatibility"

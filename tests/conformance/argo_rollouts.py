@@ -18,7 +18,7 @@ from kschedx.model.api.workloads.argo_rollout import ArgoRollout
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import ROLLOUT_HASH_LABEL, Workload
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.controllers.argo_rollouts.counts import canary_counts, is_step_reached
 from kschedx.replay.simulate.controllers.argo_rollouts.state import (

@@ -19,7 +19,7 @@ from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement, NodeReturn
-from kschedx.cli.options import parse_duration_option
+from kschedx.cli.arguments.options import parse_duration_option
 from kschedx.model.api.node import Node
 from kschedx.model.api.release import parse_release
 from kschedx.model.api.selectors import EVERYTHING, parse_selector_text

@@ -10,8 +10,8 @@ from typing import Any
 import msgspec
 
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import NodeScore, Preemption
 from kschedx.replay.engine.candidates import displaced_nominees
 from kschedx.replay.engine.causes.cause import Cause

@@ -14,8 +14,8 @@ from typing import Any
 import msgspec
 
 from kschedx.model.api.release import parse_release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
 from kschedx.replay.autoscalers.scale_up import ScaleUp
 from kschedx.replay.schedulers.kube.configuration import KubeConfiguration, parse_configuration

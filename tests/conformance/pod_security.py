@@ -5,16 +5,16 @@ from typing import Any
 
 from kschedx.advice.remedies.meet_pod_security import CompleteSecurityContext
 from kschedx.advice.remedies.refusal_search import edits_against_refusal
+from kschedx.input.files.decode import read_document
+from kschedx.input.files.manifest_builder import ManifestBuilder
+from kschedx.input.files.sources import Document
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.job import Job
-from kschedx.model.cluster.pod_creation import SecurityRefusal, creation_refusals
+from kschedx.model.cluster.admission.pod_creation import SecurityRefusal, creation_refusals
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.files.decode import read_document
-from kschedx.model.snapshot.files.manifest_builder import ManifestBuilder
-from kschedx.model.snapshot.files.sources import Document
 
 
 def _refusal(case: dict[str, Any]) -> tuple[SecurityRefusal | None, Admission]:

@@ -13,8 +13,8 @@ import msgspec
 
 from kschedx.base.errors import KschedxError
 from kschedx.model.api.release import Release, parse_release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import FilterFailed, FilterResult
 from kschedx.replay.engine.plugin import CycleError

@@ -7,8 +7,8 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.model.api.release import parse_release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler

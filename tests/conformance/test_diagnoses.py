@@ -11,10 +11,10 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from kschedx.answers.setup import set_up
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.answers.question.setup import set_up
 from kschedx.model.api.pod import Pod
-from kschedx.model.snapshot.files.yaml_values import documents
+from kschedx.model.snapshot.yaml_values import documents
 from kschedx.output.render.text.page import Style
 from kschedx.output.render.text.why import render_why
 from kschedx.replay.schedulers.choice import SchedulerChoice

@@ -14,7 +14,7 @@ from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.readiness import WorkloadReadiness
+from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from tests.conformance.drains import maintenance_of, records
 
 RECORDS = {record["id"]: record for record in records("drains-1.35.jsonl.gz")}

@@ -5,9 +5,9 @@ from typing import Any, Final
 
 import pytest
 
+from kschedx.input.files.save import encode_snapshot, trim_snapshot
+from kschedx.input.redact.redact import Redaction
 from kschedx.model.api.kueue import KueueWorkload
-from kschedx.model.snapshot.files.save import encode_snapshot, trim_snapshot
-from kschedx.model.snapshot.redact.redact import Redaction
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.kueue.replay import replay_admission
 from tests.conformance.kueue import replay, snapshot_of

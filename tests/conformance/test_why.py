@@ -8,9 +8,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from kschedx.answers.why import WhyQuestion, why
-from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
-from kschedx.diagnosis.explain.situation import Situation
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.diagnosis.reported.agreement import AgreementStatus
+from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.release import Release
 from kschedx.output.render.json import render_json
 from kschedx.output.render.text.page import Style

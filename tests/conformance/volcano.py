@@ -14,8 +14,8 @@ import msgspec
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.model.api.quantity import MEMORY, PODS, canonical_quantity
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.causes.queues import ClusterOvercommitted, QueueFull
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.schedulers.volcano.closing import WrittenStatuses, without_times

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from itertools import chain, zip_longest
 from pathlib import Path
 
+from kschedx.input.files.load import read_files
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import template_owner, top_controller_of
-from kschedx.model.snapshot.files.load import read_files
+from kschedx.model.cluster.workloads.ownership import template_owner, top_controller_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.differences.questions import Question
 

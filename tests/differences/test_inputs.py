@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.differences.inputs import LISTS, git, questions_about, with_new_tag
-from tests.model.repository.trees import chart, needs_programs, write
+from tests.input.repository.trees import chart, needs_programs, write
 from tests.questions import ask
 
 

@@ -1,8 +1,8 @@
 """Builders of operators' custom resources, and of the pods that they run."""
 
 from kschedx.changes.deploy.operated.pod_sets import pod_sets_of, whole_of
+from kschedx.model.api.convert import convert
 from kschedx.model.snapshot.custom_resources import TYPES
-from kschedx.model.snapshot.files.convert import convert
 from tests.replay.simulate import operators
 from tests.replay.simulate.clusters import node, pod
 from tests.replay.simulate.operators import resource

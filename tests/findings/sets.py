@@ -7,14 +7,14 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from kschedx.answers.check import check
-from kschedx.answers.setup import set_up
+from kschedx.answers.manifests.check import check
+from kschedx.answers.question.setup import set_up
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.findings.findings import Finding
 from kschedx.findings.settings import CheckSettings
+from kschedx.input.files.manifests import Manifests, read_manifests
 from kschedx.model.api.release import Release
-from kschedx.model.snapshot.files.manifests import Manifests, read_manifests
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.check import CheckReport
 from tests.loading import load

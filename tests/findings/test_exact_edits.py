@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.diagnosis.rows.row import Label
+from kschedx.rows.row import Label
 from tests.findings.rules.every_case import CASES, report_of
 from tests.findings.rules.objects import TWO
 from tests.findings.sets import budget, cluster, manifests, node, report, workload

@@ -9,8 +9,8 @@ import pytest
 import yaml
 
 from kschedx.changes.detection.suspects import FINDER_BY_DIAGNOSIS
-from kschedx.diagnosis.explain.diagnoses.table import pod_diagnoses
-from kschedx.model.snapshot.files import field_positions
+from kschedx.diagnosis.diagnoses.table import pod_diagnoses
+from kschedx.input.files import field_positions
 from tests.findings.rules.objects import CLAIM, TWO, USES_CLAIM, claim, quota
 from tests.findings.sets import budget, cluster, manifests, node, report, workload
 from tests.questions import ask

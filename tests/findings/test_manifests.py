@@ -8,9 +8,9 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.findings.settings import CheckSettings
+from kschedx.input.files.manifests import Manifests, read_manifests
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.snapshot.files.manifests import Manifests, read_manifests
 from tests.findings.sets import cluster, manifests, node, report, workload
 from tests.loading import load
 

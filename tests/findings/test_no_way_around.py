@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.model.snapshot.files.parts import PART_BYTES
+from kschedx.input.files.parts import PART_BYTES
 
 CLUSTER = Path(__file__).parents[1] / "fixtures" / "hostile" / "clean-node.yaml"
 Raw = dict[str, Any]

@@ -9,8 +9,8 @@ The table is from manifests/crds of argo-cd 3.6.0, and from config/crd/bases of 
 import sys
 from pathlib import Path
 
+from kschedx.input.files.settings_file import read_value
 from kschedx.model.api.schema import GITOPS_TYPE
-from kschedx.model.snapshot.files.yaml_values import read_value
 
 
 def type_of(schema, key, names):

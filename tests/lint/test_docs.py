@@ -29,7 +29,9 @@ def test_no_link_in_the_docs_is_dead() -> None:
 def test_layers_in_the_docs_are_those_of_the_import_contract() -> None:
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]
     groups, *inside = (c for c in contracts["contracts"] if c["type"] == "layers")
-    layers = {each["containers"][0]: " | ".join(each["layers"]).split(" | ") for each in inside}
+    layers = {
+        each["containers"][0]: re.findall(r"\w+", " ".join(each["layers"])) for each in inside
+    }
     places = [(group.removeprefix("kschedx."), name) for group in layers for name in layers[group]]
     folders = [place for place in places if PACKAGE.joinpath(*place, "__init__.py").exists()]
     (advice,) = (each for each in inside if each["containers"] == ["kschedx.advice"])

@@ -205,7 +205,7 @@ def test_cause_codes_are_unique() -> None:
     uses = Counter(code for code, _ in codes)
 
     assert sorted(found for found in codes if uses[found[0]] > 1) == [
-        ("scheduling-gated", "kschedx/diagnosis/explain/diagnoses/scheduler/held_back.py"),
+        ("scheduling-gated", "kschedx/diagnosis/diagnoses/scheduler/held_back.py"),
         ("scheduling-gated", "kschedx/replay/engine/causes/never_tried.py"),
     ]
 

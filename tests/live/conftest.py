@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.model.snapshot.live.lister import Lister
+from kschedx.input.live.lister import Lister
 from tests.judges.live.company import USERS, Desk, make_certificates, populate
 from tests.judges.live.control_plane import Api, ControlPlane
 from tests.judges.live.machines import LOOK_SECONDS, Machines

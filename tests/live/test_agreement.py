@@ -11,8 +11,8 @@ from typing import Final
 import pytest
 
 from kschedx.model.api.release import parse_release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.judges.live.control_plane import ControlPlane, Raw
 from tests.judges.live.generated import Loaded, cases

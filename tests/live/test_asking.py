@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.input.repository.trees import write
 from tests.judges.live.admission import (
     FORMS,
     PASSWORD,
@@ -26,7 +27,6 @@ from tests.judges.live.admission import (
 from tests.judges.live.company import make_certificates
 from tests.judges.live.control_plane import Api, ControlPlane, write_kubeconfig
 from tests.judges.live.machines import Machines
-from tests.model.repository.trees import write
 from tests.questions import ask
 from tests.screens import Screen, flat
 

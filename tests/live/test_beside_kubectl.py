@@ -15,10 +15,10 @@ from typing import Any, Final
 
 import pytest
 
+from tests.input.live.tls_server import Handler, tls_server
 from tests.judges.live.company import VISITOR, Desk
 from tests.judges.live.control_plane import ADMIN
 from tests.judges.live.proxies import proxy
-from tests.model.snapshot.live.tls_server import Handler, tls_server
 from tests.screens import Screen
 
 API: Final = "client.authentication.k8s.io/v1"

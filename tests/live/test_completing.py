@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from kschedx.input.live.access import ClusterAccess, ClusterOptions
+from kschedx.input.live.lister import read_names
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions
-from kschedx.model.snapshot.live.lister import read_names
 from tests.judges.live.control_plane import ControlPlane
 from tests.judges.live.generated import Loaded, cases
 

@@ -10,10 +10,10 @@ from typing import Any, Final
 import pytest
 
 from kschedx.base.record import replace
+from kschedx.input.files.save import encode_snapshot
+from kschedx.input.live.access import ClusterAccess, ClusterOptions
+from kschedx.input.live.read import read_cluster
 from kschedx.model.api.pod import Pod
-from kschedx.model.snapshot.files.save import encode_snapshot
-from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions
-from kschedx.model.snapshot.live.read import read_cluster
 from tests.judges.live import faulty_proxy
 from tests.judges.live.control_plane import ControlPlane, write_kubeconfig
 from tests.judges.live.faulty_proxy import Fault, FaultyProxy

@@ -9,8 +9,8 @@ import tempfile
 
 import pytest
 
+from tests.input.repository.trees import chart, write
 from tests.judges.live.control_plane import MERGE, ControlPlane, write_kubeconfig
-from tests.model.repository.trees import chart, write
 from tests.questions import ask
 
 pytestmark = pytest.mark.skipif(not shutil.which("helm"), reason="helm is not installed")

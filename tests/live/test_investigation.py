@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 import pytest
 import yaml
 
-from kschedx.model.snapshot.live.lister import Lister
+from kschedx.input.live.lister import Lister
 from tests.judges.describe.namespaces import namespace_faults, record_namespace
 from tests.judges.live.control_plane import ControlPlane, Raw
 from tests.judges.live.troubles import REFUSED, SECRET, SERVER_OPTIONS, path, populate, wait_for

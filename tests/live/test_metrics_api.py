@@ -4,15 +4,15 @@ import json
 import subprocess
 
 from benchmarks.clusters.objects import node, node_name, pod, pod_spec
+from kschedx.input.files.load import read_files
+from kschedx.input.files.sources import Document
+from kschedx.input.live import metrics
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.quantity import scheduler_amount
-from kschedx.model.snapshot.files.load import read_files
-from kschedx.model.snapshot.files.sources import Document
-from kschedx.model.snapshot.live import metrics
+from tests.input.live.metrics_server import PODS, VERSION, listed, sample
+from tests.input.live.tls_server import tls_server
 from tests.judges.live.control_plane import ControlPlane
 from tests.live.namespaces import wait_until
-from tests.model.snapshot.live.metrics_server import PODS, VERSION, listed, sample
-from tests.model.snapshot.live.tls_server import tls_server
 from tests.questions import ask
 
 USE = [("20481337n", "51300Ki"), ("1500u", "1Gi"), ("0", "4096000"), ("1", "77Mi")]

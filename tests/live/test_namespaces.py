@@ -12,9 +12,9 @@ from typing import Any, Final
 import pytest
 from mcp.server.mcpserver.exceptions import ToolError
 
-from kschedx.cli.mcp_tools import Tools
-from kschedx.cli.options import AutoscalerOptions, Display, Sources
-from kschedx.cli.rereading import Rereader
+from kschedx.cli.agents.mcp_tools import Tools
+from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
+from kschedx.cli.sources.rereading import Rereader
 from tests.judges.live.company import DEVELOPER, NODE_READER, VISITOR, Desk, pod_spec
 from tests.judges.live.control_plane import Raw
 

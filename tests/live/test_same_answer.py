@@ -7,7 +7,7 @@ from typing import Final
 
 import pytest
 
-from kschedx.model.snapshot.live import lister
+from kschedx.input.live import lister
 from tests.judges.live.control_plane import ControlPlane
 from tests.judges.live.generated import Loaded, cases
 from tests.live.namespaces import Asked

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from tests.changes.detection.manifests import deployment, named
-from tests.diagnosis.explain.history.stories import changes_in
+from tests.diagnosis.history.stories import changes_in
 from tests.live.namespaces import Namespace, wait_until
 from tests.questions import ask
 from tests.replay.simulate.clusters import node

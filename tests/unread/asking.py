@@ -6,7 +6,7 @@ from unittest import mock
 from kschedx.model.snapshot import kinds
 from tests.changes.detection.manifests import saved
 from tests.changes.detection.recordings import report_of
-from tests.model.snapshot.live.listing_server import ListingServer
+from tests.input.live.listing_server import ListingServer
 
 
 def kind_of(item):
@@ -39,9 +39,7 @@ def verdict_of_server(command, change, folder, failing=None, status=403):
         "clusters": [{"name": "test", "cluster": {"server": "http://127.0.0.1:1"}}],
     }
     (file := folder / "kubeconfig").write_text(json.dumps(config))
-    with mock.patch(
-        "kschedx.model.snapshot.live.access.ClusterAccess.connect", return_value=server
-    ):
+    with mock.patch("kschedx.input.live.access.ClusterAccess.connect", return_value=server):
         return _verdict(command, change, folder, "--kubeconfig", str(file))
 
 

@@ -13,10 +13,10 @@ from kschedx.base.record import replace
 from kschedx.model.api.json_patch import apply_patch
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.cluster.operators import find_object
-from kschedx.model.cluster.ownership import pods_of, template_owner
-from kschedx.model.cluster.printed_commands import DELETE_IF_FOUND_OPTIONS, delete_command
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.printed_commands import DELETE_IF_FOUND_OPTIONS, delete_command
+from kschedx.model.cluster.workloads.operators import find_object
+from kschedx.model.cluster.workloads.ownership import pods_of, template_owner
 
 
 def steps_for_edits(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, ...]:

@@ -22,8 +22,7 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.kubectl.diffs import Diff, diff_of, source_row
 from kschedx.advice.kubectl.scalers import lower_maximum_rows, scaler_edit
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.explain.resource_rules import stated_rules
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.resource_rules import stated_rules
 from kschedx.model.api.json_patch import apply_patch, as_document, patched_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import QUEUE_LABEL
@@ -31,13 +30,15 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.operated.pod_sets import REQUIRED, with_value
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.managed_by import ManagedBy, managed_by
-from kschedx.model.cluster.operated.pod_sets import REQUIRED, with_value
-from kschedx.model.cluster.operators import (
+from kschedx.model.cluster.wording.printed_commands import ResourcePatch, await_revision_command
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.managed_by import ManagedBy, managed_by
+from kschedx.model.cluster.workloads.operators import (
     OperatorResource,
     describe_pause,
     find_object,
@@ -47,16 +48,19 @@ from kschedx.model.cluster.operators import (
     part_name_of,
     whole_resource,
 )
-from kschedx.model.cluster.ownership import controller_chain, template_owner, top_controller_of
-from kschedx.model.cluster.printed_commands import ResourcePatch, await_revision_command
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.scalers import scaler_of
-from kschedx.model.cluster.template_differences import node_rules
+from kschedx.model.cluster.workloads.ownership import (
+    controller_chain,
+    template_owner,
+    top_controller_of,
+)
+from kschedx.model.cluster.workloads.scalers import scaler_of
+from kschedx.model.cluster.workloads.template_differences import node_rules
 from kschedx.model.ecosystem.change_effects import TakesEffect
 from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, NOT_COMPARED
 from kschedx.model.ecosystem.owner_kind import ANTI_AFFINITY, NODE_AFFINITY, REPLICAS, SELECTOR
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNKNOWN_OPERATOR
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
+from kschedx.rows.row import Label, Row
 
 _EFFECT_ROWS: Final = {
     TakesEffect.IN_NEW_RUN: Row(Label.NOTE, "takes effect only in a new run"),
@@ -232,7 +236,7 @@ def _is_refused_by_kueue(step: Step, item: Object, wording: Wording) -> bool:
     """Return whether Kueue's webhook would refuse the step's patch of `item`."""
     if QUEUE_LABEL not in item.metadata.labels:
         return False
-    from kschedx.model.cluster.kueue_webhook import refused_by_kueue
+    from kschedx.model.cluster.admission.kueue_webhook import refused_by_kueue
     from kschedx.model.ecosystem.kueue_integrations import integration_of
 
     after = (

@@ -25,13 +25,12 @@ from kschedx.advice.edits.required_labels import required_label_keys
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_all, noun_and_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.command_line import join_commands
-from kschedx.model.cluster.placement import HOSTNAME, ZONE, is_zone_label
-from kschedx.model.cluster.printed_commands import copy_command, create_command
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE, is_zone_label
+from kschedx.model.cluster.wording.command_line import join_commands
+from kschedx.model.cluster.wording.printed_commands import copy_command, create_command
 from kschedx.model.ecosystem.clouds import (
     EKS,
     GOOGLE,
@@ -57,6 +56,7 @@ from kschedx.model.ecosystem.pool_options import (
     PoolOption,
     PoolOptions,
 )
+from kschedx.rows.row import Label, Row
 
 _SAFE_LABEL_OR_TAINT: Final = lazy_compile(r"\w[\w./-]*=[\w.-]*(:\w+)?", re.ASCII)
 """Matches a label or a taint that is safe to put into a cloud's command line as it is."""

@@ -30,15 +30,15 @@ from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
     join_commands,
 )
-from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.model.ecosystem.clouds import GOOGLE, safe_names
 from kschedx.model.ecosystem.node_kinds import ADD_MINIKUBE_NODE, MINIKUBE_PROFILE, POOL_LABELS
+from kschedx.rows.row import Label, Row
 
 _NEW_SIZE: Final = "NEW_SIZE"
 """The placeholder in a command for a pool size that the user has to work out."""

@@ -10,11 +10,11 @@ from kschedx.advice.edits.edit import PodEdit, Step
 from kschedx.advice.kubectl.recreation import find_recreatable, recreate_command
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import patch_command
+from kschedx.model.cluster.wording.printed_commands import patch_command
 from kschedx.model.snapshot.snapshot import Snapshot
 
 

@@ -14,21 +14,21 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.recreation import still_waits_command
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.words import noun_and_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.storage.claims import claim_name
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     join_commands,
 )
-from kschedx.model.cluster.operators import OperatorResource, operator_of_pod
-from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.workloads.operators import OperatorResource, operator_of_pod
+from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.ecosystem.change_effects import TakesEffect
 from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, OperatorAdditions
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 _KEEPS_JOB: Final = (TakesEffect.BY_ITSELF, TakesEffect.AFTER_DELETION)
 """The behaviours of operators with which an old Job stays. The others need a new run or restart."""

@@ -33,13 +33,13 @@ from kschedx.model.cluster.operated.pod_sets import (
     zone_requirement,
 )
 from kschedx.model.cluster.operated.run_pods import STAGES_BY_KIND, RunStage
-from kschedx.model.cluster.operators import (
+from kschedx.model.cluster.wording.printed_commands import ResourcePatch
+from kschedx.model.cluster.workloads.operators import (
     OperatorResource,
     init_containers_following,
     part_name_of,
     whole_resource,
 )
-from kschedx.model.cluster.printed_commands import ResourcePatch
 from kschedx.model.ecosystem.operator_pods import POD_RULES
 from kschedx.model.ecosystem.owner_kind import (
     ANTI_AFFINITY,
@@ -54,7 +54,7 @@ from kschedx.model.ecosystem.owner_kind import (
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNKNOWN_OPERATOR
 from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource, key_of_items, value_at
-from kschedx.model.snapshot.files.field_path import FieldPath, Where
+from kschedx.model.snapshot.field_path import FieldPath, Where
 from kschedx.model.snapshot.snapshot import Snapshot
 
 Spec = Mapping[str, Any]

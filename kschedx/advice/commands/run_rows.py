@@ -17,12 +17,12 @@ from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
 from kschedx.advice.kubectl.checks import Check
 from kschedx.base.words import join_all
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
     chain_commands,
 )
+from kschedx.rows.row import Label, Row
 
 _RUN_LATER_COMMENT: Final = "Do the steps that have no command first. Only then run this:"
 """The comment in a script above the commands that are commented out."""

@@ -23,14 +23,14 @@ from kschedx.advice.kubectl.diffs import Diff, field_diff, object_diff
 from kschedx.advice.kubectl.recreation import find_recreatable
 from kschedx.base.record import replace
 from kschedx.base.words import inflect
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation, as_document, patched_document
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.operators import find_object
-from kschedx.model.cluster.ownership import manifest_pod_spec, pod_owner_kind
-from kschedx.model.cluster.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.workloads.operators import find_object
+from kschedx.model.cluster.workloads.ownership import manifest_pod_spec, pod_owner_kind
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS, WORKLOADS_BY_NAME
+from kschedx.rows.row import Label, Row
 
 _WHAT_TO_RECREATE: Final = {
     "Pod": "the pod",

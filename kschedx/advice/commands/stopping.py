@@ -12,25 +12,25 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, source_row
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.managed_by import managed_by
-from kschedx.model.cluster.names import object_name
-from kschedx.model.cluster.operators import operator_of
-from kschedx.model.cluster.ownership import template_owner
-from kschedx.model.cluster.printed_commands import delete_command, kubectl, patch_command
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.scalers import scaler_of
+from kschedx.model.cluster.wording.names import object_name
+from kschedx.model.cluster.wording.printed_commands import delete_command, kubectl, patch_command
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.managed_by import managed_by
+from kschedx.model.cluster.workloads.operators import operator_of
+from kschedx.model.cluster.workloads.ownership import template_owner
+from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 
 def with_scale_command(

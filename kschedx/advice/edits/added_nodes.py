@@ -27,21 +27,15 @@ from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_all, noun_and_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact, show_amount
-from kschedx.model.cluster.claims import (
-    bound_volumes,
-    satisfies_volume_affinity,
-    volume_node_affinity,
-)
-from kschedx.model.cluster.daemon_pods import initial_pods_of_node
-from kschedx.model.cluster.names import topology_word
-from kschedx.model.cluster.new_nodes import (
+from kschedx.model.cluster.admission.quotas import quota_refusals
+from kschedx.model.cluster.nodes.daemon_pods import initial_pods_of_node
+from kschedx.model.cluster.nodes.new_nodes import (
     clone_node,
     copy_driver_objects,
     per_node_labels,
@@ -49,14 +43,19 @@ from kschedx.model.cluster.new_nodes import (
     resources_of_devices,
     with_network_fault,
 )
-from kschedx.model.cluster.node_kinds import is_local
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import pods_in_namespace
-from kschedx.model.cluster.placement import ZONE, is_zone_label
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pools import machine_size, machine_type
-from kschedx.model.cluster.quotas import quota_refusals
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.node_kinds import is_local
+from kschedx.model.cluster.nodes.pools import machine_size, machine_type
+from kschedx.model.cluster.scheduling.placement import ZONE, is_zone_label
+from kschedx.model.cluster.storage.claims import (
+    bound_volumes,
+    satisfies_volume_affinity,
+    volume_node_affinity,
+)
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.wording.names import topology_word
+from kschedx.model.cluster.workloads.ownership import pods_in_namespace
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.model.ecosystem.node_groups import GROUP_LABELS, KARPENTER, POOL_KEY
 from kschedx.model.ecosystem.node_kinds import (
@@ -66,6 +65,7 @@ from kschedx.model.ecosystem.node_kinds import (
     PROVIDER_TAINTS,
 )
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, LEAVING
+from kschedx.rows.row import Label, Row
 
 _NEW_NODE_PREFIX: Final = "new-like"
 

@@ -16,7 +16,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.meta import LabelSelectorRequirement
 from kschedx.model.api.pod import Affinity, PodAffinityTerm, PodTemplate, WeightedPodAffinityTerm
 from kschedx.model.api.selectors import may_match
-from kschedx.model.cluster.names import topology_word
+from kschedx.model.cluster.wording.names import topology_word
 
 
 class PreferAntiAffinity(AffinityEdit):

@@ -16,26 +16,30 @@ from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, Step, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_all, join_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP, GroupHealth, NodeGroupStatus
 from kschedx.model.api.json_patch import Operation, json_patch
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import StringMap
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.nodes.pools import autoscaler_status_config_map, pools_of
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.pools import autoscaler_status_config_map, pools_of
-from kschedx.model.cluster.printed_commands import compact_json, kubectl, merge_patch_command
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.round_amounts import round_amounts
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import (
+    compact_json,
+    kubectl,
+    merge_patch_command,
+)
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.wording.round_amounts import round_amounts
 from kschedx.model.ecosystem.clouds import GKE
 from kschedx.model.ecosystem.node_groups import PROPOSED_GROUP_PREFIX
 from kschedx.model.snapshot.config_maps import node_template_entry, with_node_groups
 from kschedx.model.snapshot.group_members import total_target_size
 from kschedx.replay.autoscalers.shortfalls import WidenedRequirement
+from kschedx.rows.row import Label, Row
 
 _NODE_POOL: Final = "nodepool.karpenter.sh"
 

@@ -15,18 +15,18 @@ from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable, Workload
-from kschedx.model.cluster.operators import find_object
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.printed_commands import forget_replicas_command
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.printed_commands import forget_replicas_command
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.operators import find_object
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.replica_scalers import scaler_behind
 from kschedx.model.snapshot.admission.field_owners import FieldOwners, field_owners
+from kschedx.rows.row import Label, Row
 
 
 class SetScalerLimits(Edit):

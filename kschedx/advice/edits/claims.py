@@ -29,8 +29,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import inflect, join_few_names, noun_and_names
-from kschedx.diagnosis.explain.forecasts.deletions import volumes_deleted_with, with_empty_claims
-from kschedx.diagnosis.rows.row import Label, Row, assumption_row
+from kschedx.diagnosis.forecasts.deletions import volumes_deleted_with, with_empty_claims
 from kschedx.model.api.json_patch import Operation, apply_patch, escape_key
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
@@ -48,7 +47,7 @@ from kschedx.model.api.storage import (
     StorageClass,
 )
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.storage.claims import (
     bound_to_each_other,
     ephemeral_volume_for,
     is_claim_named_after,
@@ -57,24 +56,29 @@ from kschedx.model.cluster.claims import (
     volume_of,
     with_storage_class,
 )
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.storage.storage_classes import (
+    classes_by_use,
+    disabled_default_class,
+    driver_of,
+)
+from kschedx.model.cluster.storage.unused_claims import is_volume_unused
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
     join_commands,
 )
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.ownership import template_owner
-from kschedx.model.cluster.printed_commands import (
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.wording.printed_commands import (
     compact_json,
     create_command,
     kubectl,
     replace_command,
 )
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.storage_classes import classes_by_use, disabled_default_class, driver_of
-from kschedx.model.cluster.unused_claims import is_volume_unused
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.ownership import template_owner
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.rows.row import Label, Row, assumption_row
 
 _DEFAULT_REQUEST: Final[dict[str, Quantity]] = {"storage": "1Gi"}
 """The storage request that is assumed for a claim that does not exist yet."""

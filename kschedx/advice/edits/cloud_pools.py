@@ -17,20 +17,20 @@ from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
     join_commands,
 )
-from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem import clouds
 from kschedx.model.ecosystem.clouds import Cloud, Names, PoolKind, Values, command_words
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.machine_api import MACHINE_KINDS
 from kschedx.model.ecosystem.node_kinds import AUTOPILOT_LABEL, MADE_BY_PROVIDER, kind_labels
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 _KNOWN_TO_ADMINS: Final = frozenset(
     {"cluster_name", "location", "project", "region", "resource_group", "subscription"}

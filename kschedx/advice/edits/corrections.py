@@ -16,17 +16,17 @@ from kschedx.advice.kubectl.diffs import Diff, field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.explain.meant_values import MeantLabel, MeantTaint, MeantValue
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.meant_values import MeantLabel, MeantTaint, MeantValue
 from kschedx.model.api.json_patch import Operation, apply_patch, as_document
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, StorageClass
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import kubectl, replace_command
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import kubectl, replace_command
 from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.rows.row import Label, Row
 
 
 class CorrectNodeLabel(MeantLabel, PodEdit):

@@ -20,17 +20,17 @@ from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import Quantity, to_nano
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION, Templated, Workload
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.mutations.mutation import containers_of
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.printed_commands import (
+from kschedx.model.cluster.wording.printed_commands import (
     kubectl,
     patch_command,
 )
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
 from kschedx.model.snapshot.admission.unread_fields import ACCOUNT_ANNOTATION
 from kschedx.model.snapshot.snapshot import ConfigContents, with_annotation

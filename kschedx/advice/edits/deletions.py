@@ -14,9 +14,9 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, noun_and_names
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import pods_in_namespace, template_owner
-from kschedx.model.cluster.printed_commands import delete_command, patch_command
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.printed_commands import delete_command, patch_command
+from kschedx.model.cluster.workloads.ownership import pods_in_namespace, template_owner
 
 
 class DeletePods(Edit):

@@ -38,20 +38,20 @@ from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.scheduling.device_claims import device_claim_name
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     join_commands,
 )
-from kschedx.model.cluster.device_claims import device_claim_name
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.printed_commands import (
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.wording.printed_commands import (
     compact_json,
     delete_command,
     kubectl,
     replace_command,
 )
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.references import ObjectIdentity
 
 R = TypeVar("R", ExactDeviceRequest, DeviceSubRequest)
 

@@ -18,23 +18,23 @@ from kschedx.advice.kubectl.diffs import object_with_path
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Scalable
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
     join_commands,
 )
-from kschedx.model.cluster.ownership import Owner, is_custom_workload, workload_kind
-from kschedx.model.cluster.printed_commands import ResourcePatch, compact_json, kubectl
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import ResourcePatch, compact_json, kubectl
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.ownership import Owner, is_custom_workload, workload_kind
 from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, NOT_COMPARED
+from kschedx.rows.row import Label, Row
 
 DISABLE_EVICTION: Final = "--disable-eviction"
 """The option with which kubectl deletes pods instead of evicting them, and so ignores budgets."""

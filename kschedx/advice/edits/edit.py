@@ -15,35 +15,35 @@ from typing import Any, ClassVar, Final, Self, TypeVar, cast
 from kschedx.advice.kubectl.recreation import find_recreatable, recreate_command
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.diagnosis.rows.naming import Naming
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation, json_patch
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import is_older
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Templated, Workload
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
     PatchCommand,
 )
-from kschedx.model.cluster.operators import OperatorResource
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.wording.printed_commands import ResourcePatch, patch_command
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.wording.round_amounts import round_amounts
+from kschedx.model.cluster.wording.units import Unit
+from kschedx.model.cluster.workloads.operators import OperatorResource
+from kschedx.model.cluster.workloads.ownership import (
     manifest_pod_spec,
     template_owner,
     top_controller_of,
 )
-from kschedx.model.cluster.printed_commands import ResourcePatch, patch_command
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.round_amounts import round_amounts
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.template_differences import TemplateDifferences
-from kschedx.model.cluster.units import Unit
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workloads.template_differences import TemplateDifferences
 from kschedx.model.snapshot.kinds import BY_TYPE, POD_SPEC_PATHS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.naming import Naming
+from kschedx.rows.row import Label, Row
 
 
 class Wording(Naming, dict=True):

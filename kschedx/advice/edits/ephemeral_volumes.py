@@ -11,8 +11,8 @@ from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.model.api.pod import EphemeralVolume, Pod, Volume
-from kschedx.model.cluster.claims import ephemeral_volume_for, with_storage_class
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.storage.claims import ephemeral_volume_for, with_storage_class
+from kschedx.model.cluster.views.cluster_view import ClusterView
 
 
 class SetEphemeralClass(PodEdit):

@@ -15,12 +15,12 @@ from kschedx.advice.edits.edit import Cost, PodEdit, Step, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, noun_and_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import ContainerPort, Pod
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.views import ClusterView
+from kschedx.rows.row import Label, Row
 
 
 class DropHostPort(PodEdit):

@@ -13,14 +13,14 @@ from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import as_sentence
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import save_objects_command
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import save_objects_command
+from kschedx.rows.row import Label, Row, not_simulated_row, result_row
 
 NO_FIX: Final = Row(Label.NOTE, "kschedx knows no fix for this")
 LOSES_DATA: Final = Row(Label.NOTE, "kschedx prints no command for this, because it loses data")

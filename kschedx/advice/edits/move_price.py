@@ -10,8 +10,8 @@ from collections.abc import Mapping
 
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.pod_workload import top_controller_key
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.pod_workload import top_controller_key
 
 
 class MovePrice(enum.IntEnum):

@@ -23,35 +23,40 @@ from kschedx.advice.kubectl.scalers import scaler_edit
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_few_names, join_names
-from kschedx.diagnosis.rows.evictions import work_seconds
-from kschedx.diagnosis.rows.outcomes import Dip
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.clock import format_roughly
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.mutations.example import own_empty_dirs
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
     Syntax,
     join_commands,
 )
-from kschedx.model.cluster.managed_by import managed_by
-from kschedx.model.cluster.mutations.example import own_empty_dirs
-from kschedx.model.cluster.names import relative_name, workload_name
-from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.wording.names import relative_name, workload_name
+from kschedx.model.cluster.wording.printed_commands import (
+    delete_command,
+    kubectl,
+    save_command,
+    saved_file,
+)
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.managed_by import managed_by
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.ownership import (
     Owner,
     ordinal_of,
     pods_in_namespace,
     template_owner,
     workload_kind,
 )
-from kschedx.model.cluster.printed_commands import delete_command, kubectl, save_command, saved_file
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.scalers import scaler_of
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.ecosystem.gates import GATES
+from kschedx.rows.evictions import work_seconds
+from kschedx.rows.outcomes import Dip
+from kschedx.rows.row import Label, Row
 
 # The edit that moves a running pod to another node, and its commands.
 

@@ -22,26 +22,26 @@ from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, join_names, noun_and_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.label_syntax import is_valid_label
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS, format_exact
 from kschedx.model.api.storage import VolumeAttachment
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.nodes.new_nodes import is_per_node_label
+from kschedx.model.cluster.nodes.node_kinds import is_dedicated_control_plane
+from kschedx.model.cluster.scheduling.placement import is_tolerated
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
     join_commands,
 )
-from kschedx.model.cluster.new_nodes import is_per_node_label
-from kschedx.model.cluster.node_kinds import is_dedicated_control_plane
-from kschedx.model.cluster.placement import is_tolerated
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.ecosystem.node_kinds import MADE_BY_PROVIDER
 from kschedx.model.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.model.ecosystem.taints import CONTROL_PLANE
 from kschedx.replay.simulate.taint_eviction import OUT_OF_SERVICE
+from kschedx.rows.row import Label, Row
 
 _MAX_NAMED_NODES: Final = 3
 """With more nodes, a message gives their number and a command selects them by label."""

@@ -13,13 +13,13 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.names import name_owner
-from kschedx.model.cluster.ownership import Owner, template_owner
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.names import name_owner
+from kschedx.model.cluster.workloads.ownership import Owner, template_owner
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 
 class LowerOtherRequest(Edit):

@@ -17,7 +17,6 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_names, noun_and_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import (
@@ -30,17 +29,18 @@ from kschedx.model.api.pod import (
     TopologySpreadConstraint,
 )
 from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL, Workload
-from kschedx.model.cluster.names import topology_word
-from kschedx.model.cluster.ownership import is_one_per_node, pods_of, template_owner
-from kschedx.model.cluster.placement import (
+from kschedx.model.cluster.scheduling.placement import (
     HOSTNAME,
     RequiredNodeAffinity,
     is_hard_spread,
     tolerates,
 )
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.wording.names import topology_word
+from kschedx.model.cluster.workloads.ownership import is_one_per_node, pods_of, template_owner
 from kschedx.model.ecosystem.taints import GPU, SPOT, TaintPurpose, purpose_of
+from kschedx.rows.row import Label, Row
 
 NODE_AFFINITY: Final = "nodeAffinity"
 POD_AFFINITY: Final = "podAffinity"

@@ -10,12 +10,12 @@ from typing import ClassVar
 from kschedx.advice.edits.edit import Cost, PodEdit, Step, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.forecasts.higher_priority import Priority
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.forecasts.higher_priority import Priority
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.rows.row import Label, Row
 
 
 class RaisePriority(Priority, PodEdit):

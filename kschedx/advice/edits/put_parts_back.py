@@ -11,22 +11,22 @@ from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import cached_property, replace
-from kschedx.diagnosis.explain.history.template_words import describe_undoing
-from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
-from kschedx.diagnosis.explain.repairs import carry_over
-from kschedx.diagnosis.rows.row import Row
+from kschedx.diagnosis.history.template_words import describe_undoing
+from kschedx.diagnosis.obstacles.obstacle import PodObstacle
+from kschedx.diagnosis.repairs import carry_over
 from kschedx.model.api.json_patch import Operation, diff_documents
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.revisions import HIDDEN_VALUE
-from kschedx.model.cluster.template_parts import TemplateChange, TemplatePart
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.revisions import HIDDEN_VALUE
+from kschedx.model.cluster.workloads.template_parts import TemplateChange, TemplatePart
 from kschedx.model.snapshot.admission.unread_fields import (
     with_start_in_template,
     with_unread_fields_of,
 )
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Row
 
 _NO_SECRETS: Final = lazy_compile(r"\.protocol$|\.capabilities\.")
 """Matches the fields whose values a comparison hides, although they are only keywords."""

@@ -24,16 +24,16 @@ from kschedx.base.words import format_count, join_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import format_exact, scheduler_amount, show_amount
 from kschedx.model.api.volcano import GROUP_ANNOTATION, PodGroup, Queue
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.scheduling.pod_groups import VOLCANO_JOB_KIND
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.pod_groups import VOLCANO_JOB_KIND
-from kschedx.model.cluster.printed_commands import merge_patch_command
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.round_amounts import round_up
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.wording.printed_commands import merge_patch_command
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.wording.round_amounts import round_up
 
 _POD_GROUP_RESOURCE: Final = "podgroup.scheduling.volcano.sh"
 

@@ -7,9 +7,9 @@ matters. For example, a pod whose volume is in one zone needs a node in that zon
 from collections.abc import Iterator
 
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.claims import bound_volumes
-from kschedx.model.cluster.placement import is_hard_spread, is_zone_label
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import is_hard_spread, is_zone_label
+from kschedx.model.cluster.storage.claims import bound_volumes
+from kschedx.model.cluster.views.cluster_view import ClusterView
 
 
 def needs_zone(pod: Pod, cluster: ClusterView) -> bool:

@@ -19,7 +19,6 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_all, noun_and_names
 from kschedx.base.work import free_of_charge
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from kschedx.model.api.quantity import (
@@ -32,18 +31,19 @@ from kschedx.model.api.quantity import (
 )
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.mutations.example import template_made_from
+from kschedx.model.cluster.mutations.mutation import containers_of
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
     join_commands,
 )
-from kschedx.model.cluster.mutations.example import template_made_from
-from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.printed_commands import delete_command, kubectl
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.round_amounts import round_amounts, smallest_amount
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import delete_command, kubectl
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.wording.round_amounts import round_amounts, smallest_amount
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 _OVERCOMMITTABLE: Final = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
 """The resources for which a container's limit may be higher than its request."""

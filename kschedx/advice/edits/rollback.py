@@ -17,27 +17,31 @@ from kschedx.advice.kubectl.diffs import diff_of, source_row
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import field, replace
 from kschedx.base.words import capitalized, format_count
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.managed_by import managed_by
 from kschedx.model.cluster.mutations.example import stored_workload
-from kschedx.model.cluster.names import name_owner, object_name
-from kschedx.model.cluster.operators import operator_of
-from kschedx.model.cluster.ownership import Owner, template_of
-from kschedx.model.cluster.printed_commands import helm, kubectl
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.revisions import previous_revision, revision_number, template_of_revision
-from kschedx.model.cluster.rollbacks import rolled_back_to
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.names import name_owner, object_name
+from kschedx.model.cluster.wording.printed_commands import helm, kubectl
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.managed_by import managed_by
+from kschedx.model.cluster.workloads.operators import operator_of
+from kschedx.model.cluster.workloads.ownership import Owner, template_of
+from kschedx.model.cluster.workloads.revisions import (
+    previous_revision,
+    revision_number,
+    template_of_revision,
+)
+from kschedx.model.cluster.workloads.rollbacks import rolled_back_to
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME, RELEASE_NAMESPACE
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
+from kschedx.rows.row import Label, Row
 
 # The edit that takes back the last change of a workload.
 

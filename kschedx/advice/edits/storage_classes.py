@@ -12,18 +12,18 @@ from kschedx.advice.edits.edit import Cost, Edit, Step, Wording
 from kschedx.advice.kubectl.recreation import copy_class_command
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.row import Label, Row, assumption_row
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import CSIDriver, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import with_storage_class
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.storage.claims import with_storage_class
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import compact_json, kubectl
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import compact_json, kubectl
 from kschedx.model.snapshot.snapshot import with_annotation
 from kschedx.replay.simulate.controllers.persistent_volumes import RETROACTIVE_DEFAULT_MINOR
+from kschedx.rows.row import Label, Row, assumption_row
 
 _DEFAULT_CLASS_ANNOTATION: Final = "storageclass.kubernetes.io/is-default-class"
 

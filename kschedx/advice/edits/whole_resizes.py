@@ -14,10 +14,10 @@ from kschedx.advice.edits.required_labels import needs_zone
 from kschedx.advice.kubectl.pool_growth import PoolResize, gke_zone_sizes
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.pools import pools_of
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.dead_nodes import dead_zones
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.ecosystem.clouds import GOOGLE
 
 

@@ -13,7 +13,6 @@ from kschedx.advice.edits.edit import Cost, Edit, KeyedEdit, Step, Wording, Work
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all, join_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -22,11 +21,16 @@ from kschedx.model.api.quantity import PODS, format_exact
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Scalable, Workload
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.admission.quotas import counted_resource
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.wording.round_amounts import round_amounts, round_up
+from kschedx.model.cluster.workloads.ownership import (
     Owner,
     controller_chain,
     ordinal_of,
@@ -35,14 +39,10 @@ from kschedx.model.cluster.ownership import (
     top_controller_of,
     workload_kind,
 )
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.quotas import counted_resource
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.round_amounts import round_amounts, round_up
-from kschedx.model.cluster.scalers import scaler_of, scaler_of_owner
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workloads.scalers import scaler_of, scaler_of_owner
 from kschedx.model.ecosystem.replica_scalers import scaler_behind
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.rows.row import Label, Row
 
 NEXT_ROLLOUT_NOTE: Final = Row(Label.NOTE, "that includes room for the next rollout")
 

@@ -12,16 +12,16 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.admission.pod_creation import creation_refusals, invalid_resources
+from kschedx.model.cluster.admission.quotas import quota_refusals
 from kschedx.model.cluster.mutations.new_pod import admit_copy
-from kschedx.model.cluster.ownership import pods_in_namespace
-from kschedx.model.cluster.pod_creation import creation_refusals, invalid_resources
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import quota_refusals
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import pods_in_namespace
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.claim_sizes import refused_sizes
+from kschedx.replay.apiserver.validation.claim_sizes import refused_sizes
 
 
 def pod_refusal(pod: Pod, snapshot: Snapshot, source: Object | None = None) -> str:

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.field_paths import field_at
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 
 ITEM_KEYS: Final = ("name", "topologyKey", "key", "containerPort")
 """Fields by which a reader recognizes an item of a list."""

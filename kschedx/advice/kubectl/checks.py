@@ -8,17 +8,17 @@ suspected cause; kschedx never runs them. Most callers import the module, and wr
 
 from typing import Final, NamedTuple
 
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     Call,
     CommandLine,
     Glob,
 )
-from kschedx.model.cluster.ownership import template_owner
-from kschedx.model.cluster.printed_commands import describe_command, kubectl
+from kschedx.model.cluster.wording.printed_commands import describe_command, kubectl
+from kschedx.model.cluster.workloads.ownership import template_owner
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 ALL_NAMESPACES_FLAG: Final = "--all-namespaces"
 

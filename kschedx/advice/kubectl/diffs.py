@@ -20,9 +20,9 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.managed_by import ManagedBy
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.managed_by import ManagedBy
+from kschedx.rows.row import Label, Row
 
 _MAX_LINE: Final = 88
 """Number of characters up to which a value is written on one line."""

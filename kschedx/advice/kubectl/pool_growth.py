@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from typing import Self
 
 from kschedx.base.record import Record
-from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.pools import Pool
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.pools import Pool
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.ecosystem.node_groups import GKE_POOL
 from kschedx.model.snapshot.group_members import total_target_size
 

@@ -17,15 +17,14 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import JOB_NAME_LABELS, CronJob, Job
 from kschedx.model.api.workloads.workload import Workload, runs_on_schedule
-from kschedx.model.cluster.claims import BINDING_ANNOTATIONS, claim_name, ephemeral_claims
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.mutations.mutation import without_label_keys
+from kschedx.model.cluster.storage.claims import BINDING_ANNOTATIONS, claim_name, ephemeral_claims
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
     join_commands,
 )
-from kschedx.model.cluster.mutations.mutation import without_label_keys
-from kschedx.model.cluster.ownership import Owner, owner_of, pods_of, template_of
-from kschedx.model.cluster.printed_commands import (
+from kschedx.model.cluster.wording.printed_commands import (
     DELETE_IF_FOUND_OPTIONS,
     copy_command,
     delete_command,
@@ -33,7 +32,8 @@ from kschedx.model.cluster.printed_commands import (
     patch_command,
     replace_command,
 )
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_of, template_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_DELETED_JOBS: Final = 20

@@ -10,19 +10,19 @@ from typing import NamedTuple
 from kschedx.advice.kubectl.diffs import diff_of, source_row
 from kschedx.base.record import replace
 from kschedx.base.words import format_count
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.managed_by import managed_by
-from kschedx.model.cluster.ownership import pods_of
-from kschedx.model.cluster.printed_commands import patch_command
+from kschedx.model.cluster.wording.printed_commands import patch_command
+from kschedx.model.cluster.workloads.managed_by import managed_by
+from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 
 class ScalerEdit(NamedTuple):
@@ -77,7 +77,7 @@ def lower_maximum_rows(
     yield Row(Label.HARM, f"{name} cannot grow beyond {limit} in any later peak")
     if not isinstance(item, Workload):
         return
-    from kschedx.model.cluster.scaler_measures import deciding_measure
+    from kschedx.model.cluster.workloads.scaler_measures import deciding_measure
 
     measure = deciding_measure(scaler, item, snapshot)
     if measure is None or measure.load is None:

@@ -24,7 +24,7 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.changes.detection.detectors.availability import preemptors_of
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.explain.forecasts.higher_priority import (
+from kschedx.diagnosis.forecasts.higher_priority import (
     MAX_USER_PRIORITY,
     new_class_name,
     priority_for,
@@ -34,10 +34,10 @@ from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner, pods_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.round_amounts import smallest_amount
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.wording.round_amounts import smallest_amount
+from kschedx.model.cluster.workloads.ownership import Owner, pods_of
 
 _FIRST_CUT_DIVISOR: Final = 16
 """A new workload's request is first divided by this number.

@@ -11,8 +11,8 @@ from typing import Final
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.host_network import ChangeHostPort, DropHostPort, LeaveHostNetwork
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
-from kschedx.model.cluster.ownership import top_controller_of
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.model.cluster.workloads.ownership import top_controller_of
 from kschedx.replay.engine.causes.room import HostPortTaken
 
 _FIRST_USER_PORT: Final = 1024

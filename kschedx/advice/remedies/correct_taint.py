@@ -12,7 +12,7 @@ from kschedx.advice.edits.corrections import CorrectTaint
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.tolerate_taint import lasting_taint_of
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 

@@ -21,31 +21,31 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.words import join_all, noun_and_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.policy import LimitRange, LimitRangeItem, LimitRangeSpec, ResourceQuota
 from kschedx.model.api.quantity import CPU, MEMORY, Quantity, to_nano
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.command_line import (
-    NO_COMMAND,
-    CommandLine,
-)
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.mutations.addition import changes_additions, is_injected
 from kschedx.model.cluster.mutations.example import example_workload_of
 from kschedx.model.cluster.mutations.examples import examples_in, mutators_of
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.ownership import Owner, pods_in_namespace, replica_sets_of
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.printed_commands import create_command, kubectl
-from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload import recorded_failures
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
+from kschedx.model.cluster.wording.printed_commands import create_command, kubectl
+from kschedx.model.cluster.workloads.ownership import Owner, pods_in_namespace, replica_sets_of
+from kschedx.model.cluster.workloads.pod_counts import recorded_failures
 from kschedx.model.ecosystem.injectors import LIMITS, REQUESTS
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 USUAL_AMOUNTS: Final = {CPU: "100m", MEMORY: "128Mi"}
 """The amounts to begin with if a quota requires a request or a limit."""

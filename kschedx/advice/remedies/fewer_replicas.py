@@ -17,14 +17,14 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.trials.culprit import takes_back_culprit
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
-from kschedx.diagnosis.explain.diagnoses.neighbours.anti_affinity import MoreReplicasThanDomains
-from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
+from kschedx.diagnosis.diagnoses.neighbours.anti_affinity import MoreReplicasThanDomains
+from kschedx.diagnosis.diagnoses.waiting import RolloutStuck
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.mutations.example import stored_workload
-from kschedx.model.cluster.node_kinds import is_local
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.scalers import scaler_of_owner
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.node_kinds import is_local
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.workloads.scalers import scaler_of_owner
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import Cause
@@ -138,7 +138,7 @@ def _is_above_target(edit: ReduceReplicas | ScaleDown, snapshot: Snapshot) -> bo
     scaler = scaler_of_owner(workload, snapshot) if workload else None
     if scaler is None or workload is None or not 0 < edit.scales_to < scaler.maximum:
         return False
-    from kschedx.model.cluster.scaler_measures import deciding_measure
+    from kschedx.model.cluster.workloads.scaler_measures import deciding_measure
 
     measure = deciding_measure(scaler, workload, snapshot)
     # `load` is the metric as a multiple of its target, or None if that is unknown.

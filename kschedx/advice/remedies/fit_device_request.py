@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Final
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.base.similar import closest_names
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.node import Taint
 from kschedx.model.api.optional import DEVICE_CLASS
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.optional import (
     DEVICE_CLASS_NOT_FOUND,

@@ -21,10 +21,10 @@ from kschedx.model.api.meta import LabelSelector, ObjectMeta
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint
 from kschedx.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.ownership import Owner, is_custom_workload
-from kschedx.model.cluster.placement import HOSTNAME, ZONE
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.workloads.ownership import Owner, is_custom_workload
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.effect_reader import active_pods_of
 

@@ -16,9 +16,9 @@ from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectIdentity, ObjectName
-from kschedx.model.cluster.scalers import scaler_of
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import key_of
 

@@ -17,11 +17,17 @@ from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.relax_node_rules import has_data_on_node
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.label_syntax import is_valid_label
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.placement import BETA_REGION, BETA_ZONE, HOSTNAME, REGION, ZONE
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import (
+    BETA_REGION,
+    BETA_ZONE,
+    HOSTNAME,
+    REGION,
+    ZONE,
+)
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.causes.neighbours import AffinityLabelMissing, SpreadLabelMissing
 from kschedx.replay.engine.causes.placement import NodeAffinityMismatch
 from kschedx.replay.engine.scheduler import Scheduler

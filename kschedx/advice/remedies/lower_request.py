@@ -39,7 +39,7 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.set_resources import refused_container
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.policy import ResourceQuota
@@ -48,17 +48,18 @@ from kschedx.model.api.vertical_autoscaler import VpaUpdates, has_startup_boost
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal, ResourceRefusal
+from kschedx.model.cluster.admission.quotas import QuotaRefusal, quota_use, summed_usage
 from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.operators import init_containers_following, operator_of_pod
-from kschedx.model.cluster.ownership import pods_of, template_owner
-from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import QuotaRefusal, quota_use, summed_usage
-from kschedx.model.cluster.use import (
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.operators import init_containers_following, operator_of_pod
+from kschedx.model.cluster.workloads.ownership import pods_of, template_owner
+from kschedx.model.cluster.workloads.use import (
     HEADROOM,
     MEASURED_RESOURCES,
     ContainerUse,
@@ -66,8 +67,7 @@ from kschedx.model.cluster.use import (
     running_replicas,
     was_oom_killed,
 )
-from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import active_pods, outdated_pod_keys
+from kschedx.model.cluster.workloads.workload_progress import active_pods, outdated_pod_keys
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.room import InsufficientResource

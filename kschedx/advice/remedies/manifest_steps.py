@@ -38,22 +38,26 @@ from kschedx.changes.detection.facts import (
     UnservedKind,
 )
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.input.files.hooks import SYNC_WAVE
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.served_kinds import is_stable
 from kschedx.model.api.workloads.job import JOB_NAME_LABELS
-from kschedx.model.cluster.command_line import join_commands
-from kschedx.model.cluster.printed_commands import forget_replicas_command, kschedx, patch_command
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.command_line import join_commands
+from kschedx.model.cluster.wording.printed_commands import (
+    forget_replicas_command,
+    kschedx,
+    patch_command,
+)
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,
     FLUX,
     HELM,
     UNKNOWN_TOOL,
 )
-from kschedx.model.snapshot.files.hooks import SYNC_WAVE
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.rows.row import Label, Row
 
 _ACTIONS_THAT_KEEP_NAMESPACES: Final = {
     "dropped": "Keep {} in the manifests",

@@ -13,13 +13,13 @@ from kschedx.advice.edits.creation import LowerSecurityLevel, UnreadFieldEdit
 from kschedx.advice.edits.edit import Edit, Wording, WorkloadT
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.pod_creation import CreationRefusal, SecurityRefusal
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import Traits, with_traits
+from kschedx.rows.row import Label, Row
 
 
 class _RequiredField(NamedTuple):

@@ -16,15 +16,15 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.similar import closest_names
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import SELECTED_NODE, WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim
-from kschedx.model.cluster.claims import claim_name, storage_class_name
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.storage_classes import can_be_provisioned, classes_by_use
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.storage.claims import claim_name, storage_class_name
+from kschedx.model.cluster.storage.storage_classes import can_be_provisioned, classes_by_use
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.claims import (
     ClaimNotBound,

@@ -18,10 +18,10 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, inflect, join_all, join_few_names, noun_and_names
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
-from kschedx.model.cluster.start_obstacles import KeyMismatch, StartObstacle
+from kschedx.model.cluster.startup.start_obstacles import KeyMismatch, StartObstacle
 from kschedx.model.snapshot.admission.requirements import RequiredObject
+from kschedx.rows.row import Label, Row
 
 _MAX_ROUNDS: Final = 8
 """The limit on simulations. A pod reports only the first thing that it lacks in each one."""

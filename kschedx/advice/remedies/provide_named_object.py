@@ -11,17 +11,17 @@ from typing import ClassVar, Final
 from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.admission.named_objects import NO_SERVICE_ACCOUNT
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.rows.row import Label, Row
 
 
 class CreateServiceAccount(Edit):

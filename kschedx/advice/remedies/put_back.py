@@ -24,19 +24,19 @@ from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
-from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
+from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.operators import init_containers_following, operator_of_pod
+from kschedx.model.cluster.workloads.operators import init_containers_following, operator_of_pod
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
 from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
-    from kschedx.diagnosis.explain.investigation import Investigation
+    from kschedx.diagnosis.investigation import Investigation
 
 _PLACEMENT_FIELDS: Final = {
     "node_selector": "nodeSelector",

@@ -15,8 +15,8 @@ from kschedx.base.record import replace
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import Job
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.effect_reader import why_workload_failed
 

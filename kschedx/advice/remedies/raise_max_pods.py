@@ -9,8 +9,8 @@ from typing import Final
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import RaiseMaxPods, round_max_pods
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
-from kschedx.model.cluster.node_kinds import has_addresses_for
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.model.cluster.nodes.node_kinds import has_addresses_for
 from kschedx.replay.engine.causes.room import TooManyPods
 
 

@@ -23,18 +23,18 @@ from kschedx.advice.trials.culprit import outbids, passes_shortage_on, pods_in_i
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.work import less_extra_work
-from kschedx.diagnosis.explain.forecasts.higher_priority import (
+from kschedx.diagnosis.forecasts.higher_priority import (
     MAX_USER_PRIORITY,
     higher_priorities,
     priority_for,
 )
-from kschedx.diagnosis.explain.forecasts.priority_claim import deserves_priority
-from kschedx.diagnosis.explain.history.change import ChangeCode
+from kschedx.diagnosis.forecasts.priority_claim import deserves_priority
+from kschedx.diagnosis.history.change import ChangeCode
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.cluster.pod_workload import top_workload
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.simulate.chance import MAX_NODES_FOR_SAMPLING
 

@@ -18,19 +18,19 @@ from kschedx.model.api.quantity import unbounded_amount
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.ownership import pods_of
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import (
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import (
     REPLICA_SETS,
     QuotaRefusal,
     counted_resource,
     quota_use,
     usage_in_snapshot,
 )
-from kschedx.model.cluster.round_amounts import round_up
-from kschedx.model.cluster.workload_progress import active_pods, outdated_pod_keys
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.wording.round_amounts import round_up
+from kschedx.model.cluster.workloads.ownership import pods_of
+from kschedx.model.cluster.workloads.workload_progress import active_pods, outdated_pod_keys
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import key_of
 

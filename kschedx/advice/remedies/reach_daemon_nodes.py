@@ -18,9 +18,9 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.base.similar import likely_intended_name
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.daemon_pods import all_tolerations, nearest_node
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import untolerated_taints
+from kschedx.model.cluster.nodes.daemon_pods import all_tolerations, nearest_node
+from kschedx.model.cluster.scheduling.placement import untolerated_taints
+from kschedx.model.cluster.views.node_view import NodeView
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.goal import GoalSearch

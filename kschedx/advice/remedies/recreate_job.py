@@ -15,7 +15,7 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trial import Trial
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.named_pod import with_copied_resources
 from kschedx.replay.engine.scheduler import Scheduler

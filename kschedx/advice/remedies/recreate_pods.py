@@ -24,11 +24,11 @@ from kschedx.advice.trial import Trial
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import ordinal_of
-from kschedx.model.cluster.printed_commands import delete_command
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.printed_commands import delete_command
+from kschedx.model.cluster.workloads.ownership import ordinal_of
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 

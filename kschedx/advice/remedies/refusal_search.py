@@ -5,8 +5,7 @@ that they may fit no node. So the search applies an edit, replays admission, and
 each further refusal. Once the pods are accepted, it simulates the workload. If a pod then gets no
 node, the edits for that are added as a "second step", so that one fix solves the whole problem.
 
-A `GoalSearch` simulates the user's change with sets of edits. A quota's refusal has a `need` only
-if the quota is full. `_outcome(())` is the result without any edit.
+A quota's refusal has a `need` only if it is full. `_outcome(())` is the result without any edit.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -64,20 +63,23 @@ from kschedx.changes.detection.detectors.stuck import stuck_workload_risk
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.diagnosis.explain.evidence import Subject, workload_evidence
-from kschedx.diagnosis.explain.investigation import Investigation, investigate
-from kschedx.diagnosis.rows.row import Label, Row, result_row
+from kschedx.diagnosis.evidence import Subject, workload_evidence
+from kschedx.diagnosis.investigation import Investigation, investigate
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, NO_SERVICE_ACCOUNT
-from kschedx.model.cluster.ownership import Owner, pods_of
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource, next_quota_refusals
-from kschedx.model.cluster.round_amounts import round_up
-from kschedx.model.cluster.workload import WorkloadState, has_failure_on_record
+from kschedx.model.cluster.admission.named_objects import KINDS_BY_REFUSAL_CODE, NO_SERVICE_ACCOUNT
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import (
+    QuotaRefusal,
+    counted_resource,
+    next_quota_refusals,
+)
+from kschedx.model.cluster.wording.round_amounts import round_up
+from kschedx.model.cluster.workloads.ownership import Owner, pods_of
+from kschedx.model.cluster.workloads.pod_counts import WorkloadState, has_failure_on_record
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -92,6 +94,7 @@ from kschedx.replay.simulate.placing import work_to_place
 from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
+from kschedx.rows.row import Label, Row, result_row
 
 _MAX_EDITS: Final = 8
 """How often a proposal is extended with an edit for a further refusal."""

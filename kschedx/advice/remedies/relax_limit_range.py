@@ -20,12 +20,12 @@ from kschedx.model.api.pod import Pod, PodSpec, ResourceRequirements
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal, ResourceRefusal
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.ownership import pods_of
-from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.snapshot.admission.admit import Admission
 
 

@@ -25,13 +25,13 @@ from kschedx.advice.trials.culprit import DROPS_NODE_RULE, drops_new_rule, takes
 from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.base.similar import typos_and_variants
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import show_node_term
-from kschedx.model.cluster.daemon_pods import target_node_of
-from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.daemon_pods import target_node_of
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, RequiredNodeAffinity
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.model.ecosystem.operator_pods import DATA_ON_NODE_LABELS

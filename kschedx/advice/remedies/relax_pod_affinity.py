@@ -14,9 +14,9 @@ from kschedx.advice.edits.placement import CountOwnRevision, DropPodAffinity, Wi
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.placement import HOSTNAME, REGION, ZONE
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, REGION, ZONE
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,
     PodAffinityNotMet,

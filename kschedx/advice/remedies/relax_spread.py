@@ -15,14 +15,14 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.names import topology_word
-from kschedx.model.cluster.ownership import revision_label_of
-from kschedx.model.cluster.placement import is_hard_spread
+from kschedx.model.cluster.scheduling.placement import is_hard_spread
+from kschedx.model.cluster.wording.names import topology_word
+from kschedx.model.cluster.workloads.ownership import revision_label_of
 from kschedx.replay.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
+from kschedx.rows.row import Label, Row
 
 _SCHEDULE_ANYWAY: Final = "ScheduleAnyway"
 

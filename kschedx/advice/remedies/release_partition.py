@@ -15,8 +15,8 @@ from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.changes.verdicts.risk import Risk, RiskCode
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.goal import GoalSearch

@@ -15,10 +15,10 @@ from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.base.deferred import ByClass
 from kschedx.base.record import Record, field
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.engine.attempt import Attempt
 

@@ -11,7 +11,7 @@ from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import RemoveTaint
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.tolerate_taint import lasting_taint_of
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 

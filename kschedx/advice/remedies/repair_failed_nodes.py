@@ -27,20 +27,20 @@ from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.missing_pods import describe_unreachable_volume
 from kschedx.changes.verdicts.risk import Risk, RiskCode
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.storage.claims import (
     bound_volumes,
     satisfies_volume_affinity,
     volume_node_affinity,
 )
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
 from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
+from kschedx.rows.row import Label, Row
 
 
 def propose_out_of_service_taint(goal: GoalSearch) -> Iterator[ProposedEdits]:

@@ -18,12 +18,12 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trial import Proof
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
-from kschedx.diagnosis.explain.situation import LACKS_A_NODE
+from kschedx.diagnosis.situation import LACKS_A_NODE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.needs import RETRY_SECONDS
-from kschedx.model.cluster.ownership import rollable_owner
-from kschedx.model.cluster.revisions import is_in_unproven_rollout
+from kschedx.model.cluster.status.needs import RETRY_SECONDS
+from kschedx.model.cluster.workloads.ownership import rollable_owner
+from kschedx.model.cluster.workloads.revisions import is_in_unproven_rollout
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:

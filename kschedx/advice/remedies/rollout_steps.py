@@ -22,7 +22,7 @@ from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.printed_commands import delete_command, kschedx, kubectl
+from kschedx.model.cluster.wording.printed_commands import delete_command, kschedx, kubectl
 from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.live_pod import LivePod
 

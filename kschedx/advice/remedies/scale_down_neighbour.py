@@ -18,12 +18,12 @@ from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.culprit import changes_taken_back
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
-from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY
+from kschedx.diagnosis.forecasts.higher_priority import MAX_USER_PRIORITY
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.ownership import Owner, template_owner
-from kschedx.model.cluster.target_pools import TargetPools
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.workloads.ownership import Owner, template_owner
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.world import World

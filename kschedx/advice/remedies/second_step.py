@@ -21,13 +21,13 @@ from kschedx.advice.remedies.node_search.search import Hints, solve_pod
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.priority_claim import deserves_priority
-from kschedx.diagnosis.explain.investigation import investigate
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.priority_claim import deserves_priority
+from kschedx.diagnosis.investigation import investigate
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.replay.simulate.control_plane import ControlPlane
 
 

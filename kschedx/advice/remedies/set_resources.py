@@ -15,10 +15,10 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal, ResourceRefusal
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
-from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.snapshot.admission.admit import Admission
 
 

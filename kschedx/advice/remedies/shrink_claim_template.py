@@ -17,12 +17,12 @@ from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import unbounded_amount
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import template_owner
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.printed_commands import replace_command
-from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource
-from kschedx.model.cluster.round_amounts import round_amounts
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import QuotaRefusal, counted_resource
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.printed_commands import replace_command
+from kschedx.model.cluster.wording.round_amounts import round_amounts
+from kschedx.model.cluster.workloads.ownership import template_owner
 from kschedx.model.snapshot.admission.admit import Admission
 
 

@@ -21,8 +21,12 @@ from kschedx.base.work import Allowance, SearchKind
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import pods_of
-from kschedx.model.cluster.revisions import is_of_revision, previous_revision, template_of_revision
+from kschedx.model.cluster.workloads.ownership import pods_of
+from kschedx.model.cluster.workloads.revisions import (
+    is_of_revision,
+    previous_revision,
+    template_of_revision,
+)
 from kschedx.replay.simulate.experiment import WantedOutcome
 
 _FACTOR_OF_MISTAKE: Final = 10

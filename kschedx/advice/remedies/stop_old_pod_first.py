@@ -16,14 +16,14 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
+from kschedx.diagnosis.diagnoses.waiting import RolloutStuck
 from kschedx.model.api.json_patch import apply_patch
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import StrategyChange
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.references import ObjectIdentity
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.goal import GoalSearch

@@ -29,26 +29,26 @@ from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_names
-from kschedx.diagnosis.explain.history.change import ChangeCode, Suspect
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.history.change import ChangeCode, Suspect
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import (
     is_one_per_node,
     owner_of,
     rollable_owner,
     template_owner,
     workload_kind,
 )
-from kschedx.model.cluster.revisions import previous_revision
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workloads.revisions import previous_revision
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.world import World
+from kschedx.rows.row import Label, Row
 
 _MAX_TRIALS: Final = 3
 """How many numbers of replicas are tried for one workload."""

@@ -14,11 +14,11 @@ from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.node import UNSCHEDULABLE, Node, Taint
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.new_nodes import permanent_taints
-from kschedx.model.cluster.placement import untolerated_taints
+from kschedx.model.cluster.nodes.new_nodes import permanent_taints
+from kschedx.model.cluster.scheduling.placement import untolerated_taints
 from kschedx.model.ecosystem.taints import UNHEALTHY
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 from kschedx.replay.simulate.effect_reader import active_pods_of

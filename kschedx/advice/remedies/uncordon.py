@@ -12,9 +12,9 @@ from kschedx.advice.edits.nodes import Uncordon
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.node import UNSCHEDULABLE
-from kschedx.model.cluster.ownership import pods_of
+from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
 
 

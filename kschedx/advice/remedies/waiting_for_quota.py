@@ -12,9 +12,9 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.workload import workload_state
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.pod_counts import workload_state
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
 

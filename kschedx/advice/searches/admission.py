@@ -29,14 +29,14 @@ from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.queue_rows import queue_rows
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
-from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
-from kschedx.diagnosis.explain.leads.lead import Lead
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import (
+from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
+from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
+from kschedx.diagnosis.leads.lead import Lead
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.managed_by import managed_by
+from kschedx.model.cluster.workloads.managed_by import managed_by
+from kschedx.rows.row import Label, Row
 
 
 class AdmissionSearch(FixSearch):

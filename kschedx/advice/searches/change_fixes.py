@@ -13,7 +13,7 @@ from kschedx.advice.fixes import Fixes
 from kschedx.base.record import field
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutRun
 from kschedx.changes.verdicts.blamed_part import BlamedPart
-from kschedx.diagnosis.rows.row import Row
+from kschedx.rows.row import Row
 
 
 class ChangeFixes(Fixes, kw_only=True):

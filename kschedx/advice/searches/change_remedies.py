@@ -49,7 +49,7 @@ from kschedx.base.record import cached_property, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.scenarios.rollout.report import FailedEdits
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
 from kschedx.replay.engine.scheduler import Scheduler

@@ -19,7 +19,7 @@ from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import inflect
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
 

@@ -15,8 +15,8 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.stop_old_pod_first import ChangeStrategy
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.scenarios.rollout.summary import skipped_node_rows
-from kschedx.diagnosis.rows.row import Label
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.rows.row import Label
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.goal import GoalSearch

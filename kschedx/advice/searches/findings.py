@@ -44,14 +44,14 @@ from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.detection.rollout_result import AssessedRollout
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.origin import RiskFacts
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.ownership import pods_of, replica_sets_of
+from kschedx.model.cluster.workloads.ownership import pods_of, replica_sets_of
 from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.kubelet import admission_failure
 from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_CLUSTER
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
+from kschedx.rows.row import Label, Row
 
 
 def _search_for_rollout(facts: AssessedRollout, _: OriginCache) -> FixSearch | None:
@@ -140,7 +140,7 @@ def _search_for_node_name(facts: WrongNodeName, cache: OriginCache) -> FixSearch
 
     The fixes correct a misspelled name or remove the field, if the workload then starts.
     """
-    from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
+    from kschedx.diagnosis.diagnoses.nodes.near_labels import likely_intended_node
 
     live = facts.live
     outcomes = cache.outcomes(facts.applied)

@@ -46,23 +46,23 @@ from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.detectors.namespaces import is_namespace_loss
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.risk import Issue, RiskCode
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.field_paths import leaves_in
-from kschedx.model.api.json_patch import Operation
-from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.command_line import join_commands
-from kschedx.model.cluster.printed_commands import helm, kubectl
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.scalers import scaler_of
-from kschedx.model.ecosystem.deploy_tools import HELM
-from kschedx.model.repository.plain_values import (
+from kschedx.input.repository.plain_values import (
     format_scalar,
     scalar_addresses,
     value_in,
     with_json_patch,
 )
-from kschedx.model.snapshot.files.field_path import Address
+from kschedx.model.api.field_paths import leaves_in
+from kschedx.model.api.json_patch import Operation
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.wording.command_line import join_commands
+from kschedx.model.cluster.wording.printed_commands import helm, kubectl
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.scalers import scaler_of
+from kschedx.model.ecosystem.deploy_tools import HELM
+from kschedx.model.snapshot.field_path import Address
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 _MAX_EARLIER_VALUES: Final = 6
 """The most values that are set back, one at a time, to find the value at fault."""

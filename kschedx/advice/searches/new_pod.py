@@ -39,19 +39,19 @@ from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import Target
 from kschedx.changes.detection.new_pods.pending import PodsWithoutNode
-from kschedx.diagnosis.explain.investigation import Investigation
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.investigation import Investigation
 from kschedx.model.api.meta import OwnerReference
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.pod_workload import top_workload
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.scenario import PlainChange
+from kschedx.rows.row import Label, Row
 
 
 class NewPodSearch(FixSearch):

@@ -29,8 +29,8 @@ from kschedx.base.record import replace
 from kschedx.changes.detection.facts import BudgetNeverAllows, MistypedValue, RefusedChange
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import pods_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import pods_of
 
 if TYPE_CHECKING:
     from kschedx.advice.remedies.corrections.corrected import CorrectionResult

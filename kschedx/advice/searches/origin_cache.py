@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.refused_fields import workarounds_in
 from kschedx.base.record import Record, cached_property, field
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.apiserver.write import manifests_in
 
 if TYPE_CHECKING:

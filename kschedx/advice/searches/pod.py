@@ -40,15 +40,15 @@ from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import describe_fix, wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import join_names
-from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.investigation import Investigation, investigate
-from kschedx.diagnosis.explain.situation import LACKS_A_NODE
-from kschedx.diagnosis.rows.evictions import eviction_rows
-from kschedx.diagnosis.rows.row import Row, assumption_row
-from kschedx.model.cluster.ownership import job_of_pod
-from kschedx.model.cluster.use import MEASURED_RESOURCES
+from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.investigation import Investigation, investigate
+from kschedx.diagnosis.situation import LACKS_A_NODE
+from kschedx.model.cluster.workloads.ownership import job_of_pod
+from kschedx.model.cluster.workloads.use import MEASURED_RESOURCES
 from kschedx.replay.engine.scheduler import Scheduler
+from kschedx.rows.evictions import eviction_rows
+from kschedx.rows.row import Row, assumption_row
 
 _MAX_WARNINGS: Final = 2
 """The most "Do not ..." warnings against harmful fixes, unless --all-fixes is given."""

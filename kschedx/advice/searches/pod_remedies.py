@@ -26,7 +26,7 @@ from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import cached_property, replace
 from kschedx.model.cluster.mutations.addition import changes_additions
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.autoscalers.autoscaler import Autoscaler
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.experiment import WantedOutcome

@@ -16,14 +16,14 @@ from kschedx.changes.detection.manifests import assess_manifests
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.diagnosis.rows.row import assumption_row
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import storage_class_name
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.storage_classes import driver_of
-from kschedx.replay.apiserver.claim_sizes import SIZE_FIELD
+from kschedx.model.cluster.storage.claims import storage_class_name
+from kschedx.model.cluster.storage.storage_classes import driver_of
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.apiserver.corrections import FieldCorrection
+from kschedx.replay.apiserver.validation.claim_sizes import SIZE_FIELD
+from kschedx.rows.row import assumption_row
 
 
 def tested_by_reapplying(fix: Fix, origin: RiskOrigin, applied: SimulatedApply) -> Fix:

@@ -56,10 +56,10 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.replay.simulate.orders import MAX_RUNS
 from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
+from kschedx.rows.row import Label, Row
 
 _MAX_GOALS: Final = 8
 """If the worst risk has no fix, this many risks are tried in all."""

@@ -16,8 +16,8 @@ from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.detection.runs import drain_in
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.rows.outcomes import both_or_all
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.rows.outcomes import both_or_all
+from kschedx.rows.row import Label, Row
 
 _MAX_EDITED_BYSTANDERS: Final = 8
 """The most bystanders that one fix patches.

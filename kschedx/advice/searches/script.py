@@ -39,13 +39,13 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.blamed_part import BlamedPart, in_order_of_obstacles
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Issue, Risk, origin_of
-from kschedx.diagnosis.explain.obstacles.wording import culprit_rows
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.obstacles.wording import culprit_rows
+from kschedx.input.files.manifests import parse_manifests
 from kschedx.model.api.field_paths import with_field
-from kschedx.model.snapshot.files.manifests import parse_manifests
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.write import Write, manifests_in
+from kschedx.rows.row import Label, Row
 
 _QUICK_OPTIONS: Final = {"order": "worst", "new_pods": False}
 """Options for a cheaper assessment: only the worst order of events, and no unrelated new pods."""

@@ -27,15 +27,15 @@ from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import format_count
 from kschedx.base.work import MAX_EXTRA_WORK
-from kschedx.diagnosis.rows.evictions import eviction_rows
-from kschedx.diagnosis.rows.outcomes import describe_scheduled_pods
-from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.placing import work_to_place
+from kschedx.rows.evictions import eviction_rows
+from kschedx.rows.outcomes import describe_scheduled_pods
+from kschedx.rows.row import Label, Row, result_row
 
 MAX_PODS_TO_SIMULATE: Final = 10_000
 """With more pods, preparing a simulation alone would double the time of an overview."""

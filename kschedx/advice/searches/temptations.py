@@ -12,10 +12,14 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.claims import bound_volumes, is_claim_named_after, volume_node_affinity
-from kschedx.model.cluster.ownership import pods_in_namespace, workload_kind
-from kschedx.model.cluster.unused_claims import is_volume_unused
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.storage.claims import (
+    bound_volumes,
+    is_claim_named_after,
+    volume_node_affinity,
+)
+from kschedx.model.cluster.storage.unused_claims import is_volume_unused
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import pods_in_namespace, workload_kind
 
 
 def with_data_loss_warnings(fixes: Fixes, pod: Pod, cluster: ClusterView) -> Fixes:

@@ -20,12 +20,12 @@ from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.detection.detectors.availability import workload_risks
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
-from kschedx.diagnosis.rows.effects import effect_workload_name
-from kschedx.diagnosis.rows.losses import loss_rows
-from kschedx.diagnosis.rows.outcomes import Dip, both_or_all
-from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.effects import effect_workload_name
+from kschedx.rows.losses import loss_rows
+from kschedx.rows.outcomes import Dip, both_or_all
+from kschedx.rows.row import Label, Row, result_row
 
 _MAX_HARM_ROWS: Final = 2
 """The most rows on added risks that a fix shows without --details."""

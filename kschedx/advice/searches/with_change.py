@@ -58,26 +58,26 @@ from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.drain.damage import long_grace_period_rows
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.rows.outcomes import Dip
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.input.repository.plain_values import ABSENT, patched_addresses, value_in
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable, strategy_of
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.ownership import is_custom_workload, template_owner
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.template_differences import TemplateDifferences
-from kschedx.model.cluster.views import ClusterView
-from kschedx.model.repository.plain_values import ABSENT, patched_addresses, value_in
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import is_custom_workload, template_owner
+from kschedx.model.cluster.workloads.template_differences import TemplateDifferences
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.outcomes import Dip
+from kschedx.rows.row import Label, Row
 
 _LONG_SECONDS: Final = 120
 """A fix states a drain's duration above this only if it can say where the time comes from."""

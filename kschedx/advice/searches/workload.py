@@ -20,28 +20,31 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import cached_property, replace
-from kschedx.diagnosis.explain.diagnoses.workloads.dead_nodes import HeldByDeadNode
-from kschedx.diagnosis.explain.diagnoses.workloads.refusals import Refused
-from kschedx.diagnosis.explain.diagnoses.workloads.states import (
+from kschedx.diagnosis.diagnoses.workloads.dead_nodes import HeldByDeadNode
+from kschedx.diagnosis.diagnoses.workloads.refusals import Refused
+from kschedx.diagnosis.diagnoses.workloads.states import (
     PodsNotReady,
     SelectsNoNode,
     Suspended,
     subject_of,
 )
-from kschedx.diagnosis.explain.investigation import Investigation
+from kschedx.diagnosis.investigation import Investigation
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.revisions import previous_revision
-from kschedx.model.cluster.workload import (
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.pod_counts import (
     jobs_of,
 )
-from kschedx.model.cluster.workload_progress import outdated_pod_keys, started_unready_pods
+from kschedx.model.cluster.workloads.revisions import previous_revision
+from kschedx.model.cluster.workloads.workload_progress import (
+    outdated_pod_keys,
+    started_unready_pods,
+)
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane

@@ -26,13 +26,12 @@ from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.detection.orders import simulate_without_analysis
 from kschedx.changes.detection.rollbacks import rollback_doubts
 from kschedx.changes.verdicts.risk import DoubtCode
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.ownership import Owner, is_one_per_node
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.change import Resync
@@ -43,6 +42,7 @@ from kschedx.replay.simulate.experiment import CertainCompletion, as_completed
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import Outcome, StuckNeighbour
 from kschedx.replay.simulate.world import World
+from kschedx.rows.row import Label, Row
 
 PAUSE_SECONDS: Final = 300
 """How long the user is taken to wait between two commands, for pods to start and to stop."""

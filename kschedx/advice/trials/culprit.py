@@ -27,17 +27,17 @@ from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas
 from kschedx.advice.fix import Fix
 from kschedx.advice.problem import Problem
 from kschedx.advice.trial import Losses
-from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.cluster.ownership import is_one_per_node, workload_kind
-from kschedx.model.cluster.placement import RequiredNodeAffinity
-from kschedx.model.cluster.pod_workload import top_workload
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import is_one_per_node, workload_kind
+from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.model.ecosystem.taints import DRAINING_MANAGERS
 from kschedx.replay.simulate.effect import BARE_POD, Effect
+from kschedx.rows.row import Label, Row
 
 DROPS_NODE_RULE: Final = (DropNodeSelector, DropNodeAffinity, WidenNodeAffinity)
 """The edits that loosen a pod's nodeSelector or node affinity."""

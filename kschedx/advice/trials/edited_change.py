@@ -18,7 +18,7 @@ from kschedx.advice.trials.risk_of_change import LIMIT_KINDS, RiskOfChange
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.changes.detection.runs import as_script_run
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.change import Apply, Change, Cordon, Settle
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.scenario import PlainChange, Scenario, Simulated

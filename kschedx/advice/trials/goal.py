@@ -51,14 +51,14 @@ from kschedx.changes.scenarios.rollout.description import workload_outcome
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.risk import Risk, RiskCode, origin_of
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.investigation import Investigation, investigate
-from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.investigation import Investigation, investigate
+from kschedx.diagnosis.rejections.funnel import FunnelStage
 from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.effect import Effect, worst_per_workload
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.end_state import add_moved_pods, read_outcome

@@ -8,7 +8,7 @@ from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording.fixes import describe_fix
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.outcomes import Dip
+from kschedx.rows.outcomes import Dip
 
 
 class InCluster(FixContext):

@@ -16,7 +16,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.problem import Problem
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
+from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.api.meta import Object
 from kschedx.model.snapshot.admission.requirements import RequiredObject, requirements_of
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -21,7 +21,7 @@ from kschedx.changes.scenarios.drain.maintenance import (
 from kschedx.changes.scenarios.drain.variants import may_all_budgets_be_lifted, stays_despite_room
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.change import Apply, Settle, Uncordon
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.run import Result

@@ -15,9 +15,9 @@ from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import as_rollable
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.change import Change, Settle
 from kschedx.replay.simulate.conditions import Conditions

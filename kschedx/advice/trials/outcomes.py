@@ -28,12 +28,12 @@ from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind, work_done
 from kschedx.changes.scenarios.pending_pod import evidence_of
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.waiting import WaitingSimulations
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.mutations.new_pod import recreated_pod
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.effect_reader import active_pods_of

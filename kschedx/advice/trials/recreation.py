@@ -13,8 +13,8 @@ from kschedx.advice.kubectl.admission import is_claim_refused, pod_refusal
 from kschedx.advice.problem import Problem
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.ownership import job_of_pod
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import job_of_pod
 
 
 def recreates_refused_object(candidate: Fix, problem: Problem) -> bool:

@@ -18,7 +18,7 @@ from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.experiment import WantedOutcome

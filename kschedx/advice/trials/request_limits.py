@@ -15,12 +15,12 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.base.work import MAX_EXTRA_WORK, extra_work_limit_in_allowance
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.row import Label, Row
 
 _STEPS: Final = {CPU: 1, MEMORY: 2**20}
 """The precision of the search for each resource: 1m of cpu, and 1Mi of memory."""

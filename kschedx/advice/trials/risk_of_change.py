@@ -26,9 +26,9 @@ from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.scenario import Simulated

@@ -14,12 +14,12 @@ from kschedx.advice.trials.risk_of_change import RiskOfChange
 from kschedx.base.record import replace
 from kschedx.changes.detection.detectors.availability import preemptors_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
-from kschedx.diagnosis.explain.history.culprit import Culprit
-from kschedx.diagnosis.explain.investigation import Investigation
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.pod_workload import top_workload
-from kschedx.model.cluster.quotas import QuotaRefusal
+from kschedx.diagnosis.history.change import ChangeCode, RecentChange, Suspect
+from kschedx.diagnosis.history.culprit import Culprit
+from kschedx.diagnosis.investigation import Investigation
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
+from kschedx.model.cluster.workloads.pod_workload import top_workload
 
 
 def problem_of_risk(

@@ -27,7 +27,7 @@ from kschedx.advice.trials.places import would_be_shown
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_work, stop_if_out_of_work
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 
 if TYPE_CHECKING:
     from kschedx.replay.simulate.scenario import Scenario

@@ -27,14 +27,14 @@ from kschedx.advice.harm import prices_of
 from kschedx.advice.prices import RestartPrice, estimate_restart
 from kschedx.advice.wording.outcome_rows import RolloutAfterFix, drain_rows, outcome_rows
 from kschedx.base.words import capitalized, join_all, join_best_node_names
-from kschedx.diagnosis.rows.evictions import restart_group_clause
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.names import top_workload_name
-from kschedx.model.cluster.operators import OperatorResource, operator_of_pod
-from kschedx.model.cluster.ownership import template_owner
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.names import top_workload_name
+from kschedx.model.cluster.workloads.operators import OperatorResource, operator_of_pod
+from kschedx.model.cluster.workloads.ownership import template_owner
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.evictions import restart_group_clause
+from kschedx.rows.row import Label, Row, not_simulated_row, result_row
 
 
 def wording_for(

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.base.words import join_all, join_few_names
-from kschedx.diagnosis.rows.row import Label, Row, result_row
+from kschedx.rows.row import Label, Row, result_row
 
 
 def with_result_row(fix: Fix, result: str) -> Fix:

@@ -15,16 +15,20 @@ from collections.abc import Iterator
 
 from kschedx.advice.edits.edit import Wording
 from kschedx.base.words import format_count, inflect, join_names, noun_and_names
-from kschedx.diagnosis.rows.effects import dip_clause
-from kschedx.diagnosis.rows.evictions import all_victims, describe_workloads, eviction_rows
-from kschedx.diagnosis.rows.losses import (
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.workloads.pod_workload import top_workload
+from kschedx.replay.simulate.effect import effects_worse_than
+from kschedx.replay.simulate.outcome import DrainEndState, Outcome, Stop, StopCode
+from kschedx.rows.effects import dip_clause
+from kschedx.rows.evictions import all_victims, describe_workloads, eviction_rows
+from kschedx.rows.losses import (
     doubt_rows,
     harm_row,
     loss_rows,
     lost_claim_rows,
     lost_data_rows,
 )
-from kschedx.diagnosis.rows.outcomes import (
+from kschedx.rows.outcomes import (
     Dip,
     both_or_all,
     describe_added_nodes,
@@ -33,11 +37,7 @@ from kschedx.diagnosis.rows.outcomes import (
     what_stops_the_rest,
     why_uncertain,
 )
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
-from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.pod_workload import top_workload
-from kschedx.replay.simulate.effect import effects_worse_than
-from kschedx.replay.simulate.outcome import DrainEndState, Outcome, Stop, StopCode
+from kschedx.rows.row import Label, Row, not_simulated_row, result_row
 
 
 class RolloutAfterFix(enum.Enum):

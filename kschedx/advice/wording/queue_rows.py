@@ -8,8 +8,8 @@ that concerns Kueue.
 from collections.abc import Iterator
 
 from kschedx.base.words import inflect, join_few_names
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
 from kschedx.replay.simulate.outcome import AdmissionStage, Outcome, QueueEndState
+from kschedx.rows.row import Label, Row, not_simulated_row, result_row
 
 
 def queue_rows(outcome: Outcome, end_state: QueueEndState) -> Iterator[Row]:

@@ -20,7 +20,7 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.validation import InvalidField, format_path
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import (
     SECRET_NAMES,
     ResourcePurpose,
@@ -31,10 +31,10 @@ from kschedx.model.snapshot.allow_list import ANNOTATIONS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.differences import FieldChange, differences
-from kschedx.replay.apiserver.fields import SchemaCheck
-from kschedx.replay.apiserver.named import RequestedObject
-from kschedx.replay.apiserver.validation import as_invalid
+from kschedx.replay.apiserver.merging.differences import FieldChange, differences
+from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.validation.fields import SchemaCheck
+from kschedx.replay.apiserver.validation.refusals import as_invalid
 from kschedx.replay.apiserver.write import Write, schema_in
 
 _DEFAULT_TREATMENT_BY_ROLE: Final = {

@@ -19,8 +19,8 @@ from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.risk import certainty_verb
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner, owner_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 
 
 class CommandResult(Record):

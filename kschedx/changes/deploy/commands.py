@@ -41,12 +41,12 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import EVERYTHING
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import owner_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.errors import NoNamespaceError, RefusedError
-from kschedx.replay.apiserver.named import OtherKind, RequestedObject
+from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.write import Write
 
 

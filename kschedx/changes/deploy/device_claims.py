@@ -12,7 +12,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import RESOURCE_CLAIM, RESOURCE_CLAIM_TEMPLATE
 from kschedx.model.api.pod import PodSpec
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.cluster.ownership import Owner, templates_of
+from kschedx.model.cluster.workloads.ownership import Owner, templates_of
 from kschedx.model.snapshot.kinds import POD_OWNERS
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.world import World

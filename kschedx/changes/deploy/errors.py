@@ -7,7 +7,7 @@ reports as not checked.
 
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.diagnosis.rows.row import Row
+from kschedx.rows.row import Row
 
 
 class UnreadableError(UsageError):

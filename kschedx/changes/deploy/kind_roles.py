@@ -11,6 +11,7 @@ from typing import Final
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.words import kind_spellings
+from kschedx.input.files.other_resources import OtherResource, ReplicaRange
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import (
@@ -24,10 +25,9 @@ from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.ecosystem.custom_resources import ResourcePurpose, makes_pods, purpose_of
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
-from kschedx.model.snapshot.files.other_resources import OtherResource, ReplicaRange
 from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS, POD_OWNERS, WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import Snapshot, Source
-from kschedx.replay.apiserver.named import OtherKind, RequestedObject
+from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.write import Write
 
 

@@ -5,11 +5,12 @@ the workloads with an annotation such as `reloader.stakater.com/auto: "true"`. T
 to be simulated as a part of the change.
 """
 
+from kschedx.input.redact.pseudonyms import split_image
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.missing_facts import describe_unseen_pods
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem import reloader
 from kschedx.model.snapshot.admission.requirements import (
     CONFIG_KINDS,
@@ -18,9 +19,8 @@ from kschedx.model.snapshot.admission.requirements import (
     requirements_of,
 )
 from kschedx.model.snapshot.kinds import ROLLED_OUT
-from kschedx.model.snapshot.redact.pseudonyms import split_image
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.documents import metadata_of
+from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.write import Write
 
 

@@ -13,14 +13,14 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.required_objects import required_by_ready_pods
+from kschedx.model.cluster.startup.required_objects import required_by_ready_pods
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.kinds import WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.server import Server
 
 

@@ -26,7 +26,7 @@ from kschedx.model.snapshot.kinds import ALL, Kind, find_kind
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import OtherKind, RequestedObject, kind_of_manifest
+from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject, kind_of_manifest
 
 _SHORT_NAMES: Final = {
     "crd": "CustomResourceDefinition",

@@ -38,10 +38,10 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.change import Apply, Change, Settle, Step
 from kschedx.replay.simulate.conditions import Conditions

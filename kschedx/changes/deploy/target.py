@@ -12,24 +12,24 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, Literal, Self
 
 from kschedx.base.record import Record, replace
+from kschedx.input.redact.pseudonyms import split_image
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable, strategy_of
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.startup.pod_starts import PodStart
+from kschedx.model.cluster.startup.required_objects import requirements_met_by_running
+from kschedx.model.cluster.startup.start_obstacles import OS_LABEL, StartObstacle
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import (
     Owner,
     describe_unread_kind,
     replicas_of,
     template_of,
     templates_of,
 )
-from kschedx.model.cluster.pod_starts import PodStart
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.required_objects import requirements_met_by_running
-from kschedx.model.cluster.start_obstacles import OS_LABEL, StartObstacle
 from kschedx.model.snapshot.kinds import WORKLOADS
-from kschedx.model.snapshot.redact.pseudonyms import split_image
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 from kschedx.replay.simulate.live_pod import LivePod
 

@@ -17,8 +17,8 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Scalable, Workload
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.control_plane import ControlPlane

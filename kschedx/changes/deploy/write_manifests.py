@@ -26,18 +26,18 @@ from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import to_whole_units
 from kschedx.model.api.schema import Value
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.pod_security import TRAITS_ANNOTATION, SecurityLevel
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
-from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import OtherKind, RequestedObject
-from kschedx.replay.apiserver.partial_copies import is_partial_copy
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
+from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
 from kschedx.replay.apiserver.write import Write
 
 PARTIAL_ANNOTATION: Final = "kschedx.io/partial"

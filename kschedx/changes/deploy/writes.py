@@ -36,15 +36,15 @@ from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import PodOwner, Scalable, Workload
-from kschedx.model.cluster.budgets import BudgetIndex
-from kschedx.model.cluster.node_kinds import is_control_plane
-from kschedx.model.cluster.ownership import Owner, users_of_template
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.revisions import with_restart_annotation
-from kschedx.model.cluster.scalers import workload_scaled_by
-from kschedx.model.cluster.storage_classes import driver_of, is_static, lacks_driver
-from kschedx.model.cluster.webhooks import selects
-from kschedx.model.cluster.workload import has_failure_on_record
+from kschedx.model.cluster.admission.webhooks import selects
+from kschedx.model.cluster.nodes.node_kinds import is_control_plane
+from kschedx.model.cluster.storage.storage_classes import driver_of, is_static, lacks_driver
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.budgets import BudgetIndex
+from kschedx.model.cluster.workloads.ownership import Owner, users_of_template
+from kschedx.model.cluster.workloads.pod_counts import has_failure_on_record
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.scalers import workload_scaled_by
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import BY_TYPE

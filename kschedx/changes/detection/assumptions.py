@@ -17,13 +17,13 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.ownership import pods_of, templates_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.rollbacks import returns_to_running_revision
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import pods_of, templates_of
+from kschedx.model.cluster.workloads.rollbacks import returns_to_running_revision
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.differences import FieldChange
+from kschedx.replay.apiserver.merging.differences import FieldChange
 from kschedx.replay.apiserver.write import Write
 
 _ABOVE_POD_FIELDS: Final = frozenset(

@@ -17,8 +17,8 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.maintenance import already_failing_workloads
 from kschedx.changes.scenarios.summary import OTHER_ORDER_ROW, Summary, already_failing_rows
 from kschedx.changes.verdicts.risk import DRAIN, RiskCode, Verdict
-from kschedx.diagnosis.rows.effects import dip_clause
-from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
+from kschedx.rows.effects import dip_clause
+from kschedx.rows.row import Label, Row, fit_rows_to_card
 
 
 def main_summary(result: ChangeResult) -> Summary | None:

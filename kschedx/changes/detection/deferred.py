@@ -22,7 +22,7 @@ from kschedx.changes.verdicts.risk import Doubt, origin_of
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import PodOwner, Workload
-from kschedx.model.cluster.workload import jobs_of
+from kschedx.model.cluster.workloads.pod_counts import jobs_of
 from kschedx.model.snapshot.kinds import BY_TYPE, KUEUE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write

@@ -16,12 +16,12 @@ from kschedx.base.words import inflect, join_few_names, kind_spellings
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.cluster.ownership import templates_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.webhooks import namespace_named
+from kschedx.model.cluster.admission.webhooks import namespace_named
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.documents import metadata_of
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.objects.documents import metadata_of
+from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.write import Write
 
 _Validator = ValidatingAdmissionPolicy | ValidatingWebhookConfiguration

@@ -21,17 +21,17 @@ from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.selectors import may_match
 from kschedx.model.api.workloads.rollable import as_rollable
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.webhooks import selects
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import (
     Owner,
     controller_chain,
     owner_of,
     pods_in_namespace,
     template_of,
 )
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.webhooks import selects
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.simulate.live_pod import LivePod
 

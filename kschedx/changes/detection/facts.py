@@ -15,21 +15,21 @@ from typing import TYPE_CHECKING, Literal
 
 from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.changes.verdicts.risk import Risk
+from kschedx.input.files.manifest import Manifest
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.validation import InvalidField
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.start_obstacles import KeyMismatch
+from kschedx.model.cluster.startup.start_obstacles import KeyMismatch
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.deploy_tools import DeployTool
 from kschedx.model.snapshot.admission.requirements import RequiredObject
-from kschedx.model.snapshot.files.manifest import Manifest
 from kschedx.replay.simulate.live_pod import LivePod
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.manifests.simulated import SimulatedApply
     from kschedx.changes.deploy.target import Target
-    from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
-    from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
+    from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
+    from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
 
 ClaimSharers = Literal["surge", "replicas", "workloads"]
 """Who shares a claim: the old and the new pod of a rollout, replicas, or two workloads."""

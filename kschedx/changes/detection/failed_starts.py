@@ -14,11 +14,11 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import MissingKey, MistypedValue
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DoubtCode, RiskTopic, certainty_verb
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.ownership import templates_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.replay.simulate.effect import BARE_POD
+from kschedx.rows.row import Label, Row
 
 _READ_KEYS_NOTE: Final = Row(
     Label.NOTE, "on a live cluster, --read-keys would show whether it exists"

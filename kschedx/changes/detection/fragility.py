@@ -10,9 +10,9 @@ from __future__ import annotations
 from kschedx.changes.scenarios.missing_pods import has_unknown_roles
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import Risk, RiskCode
-from kschedx.model.cluster.claims import bound_volumes
-from kschedx.model.cluster.majority import lacks_majority
-from kschedx.model.cluster.ownership import workload_kind
+from kschedx.model.cluster.storage.claims import bound_volumes
+from kschedx.model.cluster.workloads.majority import lacks_majority
+from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.replay.simulate.effect import BARE_POD, Effect
 from kschedx.replay.simulate.effect_reader import (
     active_pods_of,

@@ -10,10 +10,10 @@ from typing import Final
 
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import DEFAULT_GRACE_SECONDS, format_duration, grace_period
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.events import STOPPED
+from kschedx.rows.row import Label, Row
 
 _MAX_ROWS: Final = 2
 """The number of rows that are shown without --details."""

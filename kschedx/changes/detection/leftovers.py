@@ -18,8 +18,8 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.claims import named_claims
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.storage.claims import named_claims
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
 from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.custom_resources import value_at

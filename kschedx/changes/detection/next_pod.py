@@ -13,18 +13,21 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.work import Units, charge_work
 from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
 from kschedx.changes.scenarios.summary import Summary
-from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
-from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
+from kschedx.diagnosis.evidence import Evidence, evidence_without_autoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.claims import ephemeral_claims, named_claims
-from kschedx.model.cluster.pod_creation import CreationRefusal, creation_refusals
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import QuotaRefusal, ephemeral_claim_refusals, quota_refusals
-from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal, creation_refusals
+from kschedx.model.cluster.admission.quotas import (
+    QuotaRefusal,
+    ephemeral_claim_refusals,
+    quota_refusals,
+)
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.storage.claims import ephemeral_claims, named_claims
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.autoscaler import lazy_autoscaler_model, scale_up
@@ -33,6 +36,7 @@ from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediat
 from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.placing import find_node_with_alternatives
 from kschedx.replay.simulate.world import World
+from kschedx.rows.refusals import refusal_reason, refusal_rows
 
 _MAX_NODES_ASKED_ABOUT: Final = 30_000
 """A limit on the work for the autoscaler: the number of questions times the number of nodes.

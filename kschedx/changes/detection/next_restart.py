@@ -26,15 +26,15 @@ from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.claims import bound_volumes, named_claims
-from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
-from kschedx.model.cluster.ownership import Owner, templates_of, workload_kind
-from kschedx.model.cluster.pod_starts import PodStart
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.required_objects import worst_lost_requirement
-from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.admission.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
+from kschedx.model.cluster.startup.pod_starts import PodStart
+from kschedx.model.cluster.startup.required_objects import worst_lost_requirement
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.storage.claims import bound_volumes, named_claims
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner, templates_of, workload_kind
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of

@@ -15,7 +15,6 @@ from kschedx.changes.detection.kept_jobs import is_job_kept, jobs_in
 from kschedx.changes.detection.next_pod import NextPod, ScaleUps
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -25,20 +24,21 @@ from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.workload import Workload, runs_on_schedule, runs_to_completion
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import JOBS, QuotaRefusal, job_refusal
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import JOBS, QuotaRefusal, job_refusal
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.required_objects import worst_lost_requirement
-from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.cluster.workload import jobs_of
+from kschedx.model.cluster.startup.required_objects import worst_lost_requirement
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.pod_counts import jobs_of
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.world import World
+from kschedx.rows.refusals import refusal_reason, refusal_rows
 
 _KINDS_OF_CLUSTER: Final = (Node, CSINode, PersistentVolume, PriorityClass, RuntimeClass)
 """The kinds whose objects can stop a pod in any namespace."""

@@ -1,7 +1,7 @@
 """Adds to each risk that new pods do not run what else would stop them, and what is to blame.
 
 A simulation, like a cluster, stops a pod at its first obstacle. This module sets up the loop of
-`diagnosis/explain/obstacles` in the state in which the simulation ends. The suspects are the parts
+`diagnosis/obstacles` in the state in which the simulation ends. The suspects are the parts
 of the workload's new template, and the other objects that the change writes or deletes.
 """
 
@@ -18,39 +18,39 @@ from kschedx.changes.detection.rollout_result import AssessedRollout
 from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler, with_scale_ups
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, RiskTopic
-from kschedx.diagnosis.explain.diagnoses.table import diagnose
-from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
-from kschedx.diagnosis.explain.history.template_words import describe_part, in_present_tense
-from kschedx.diagnosis.explain.obstacles.hindrance import FoundObstacle, Hindrance, SuspectedChange
-from kschedx.diagnosis.explain.obstacles.obstacle import (
+from kschedx.diagnosis.diagnoses.table import diagnose
+from kschedx.diagnosis.evidence import Evidence, evidence_without_autoscaler
+from kschedx.diagnosis.history.template_words import describe_part, in_present_tense
+from kschedx.diagnosis.obstacles.hindrance import FoundObstacle, Hindrance, SuspectedChange
+from kschedx.diagnosis.obstacles.obstacle import (
     PREEMPTS,
     BlamedChange,
     PodStage,
 )
-from kschedx.diagnosis.explain.obstacles.search import find_obstacles
-from kschedx.diagnosis.explain.obstacles.trial import PodTrial
-from kschedx.diagnosis.explain.obstacles.wording import (
+from kschedx.diagnosis.obstacles.search import find_obstacles
+from kschedx.diagnosis.obstacles.trial import PodTrial
+from kschedx.diagnosis.obstacles.wording import (
     culprit_rows,
     later_obstacle_rows,
     second_obstacle_clause,
 )
-from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.field_paths import field_at, is_list_step
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.template_parts import TemplateChange, TemplatePart
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.template_parts import TemplateChange, TemplatePart
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.unread_fields import workload_of_next_pods
-from kschedx.model.snapshot.files.field_path import Where
+from kschedx.model.snapshot.field_path import Where
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.autoscaler import current_cluster_view
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.world import World
+from kschedx.rows.row import Label
 
 _MAX_WORKLOADS: Final = 20
 """For how many workloads the obstacles are listed. Each takes a few replays of the scheduler."""

@@ -12,10 +12,10 @@ from kschedx.changes.deploy.target import Target
 from kschedx.changes.scenarios.missing_pods import why_pods_are_missing, why_undecided
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.revisions import with_restart_annotation
-from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.replay.simulate.change import Apply, Settle, Step, waits_for_deletion
 from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.replay.simulate.run import Result

@@ -22,7 +22,7 @@ from kschedx.changes.scenarios.drain.maintenance import MAX_NODES_OF_SMALL_DRAIN
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, Search
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.ownership import Owner, is_one_per_node
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.effect import Effect, combine_across_orders
 from kschedx.replay.simulate.live_pod import LivePod

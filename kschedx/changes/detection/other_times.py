@@ -8,10 +8,10 @@ with fewer pods, has an outage, or violates its disruption budget.
 
 from typing import Final
 
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.replay.simulate.effect import Effect, combine_across_orders, worst_first
 from kschedx.replay.simulate.sampling import Effects
 from kschedx.replay.simulate.scenario import Simulated
+from kschedx.rows.row import Label, Row
 
 OTHER_TIMES_ROW: Final = Row(
     Label.UNSURE, "that happens if pods stop at once, and take twice as long to start as assumed"

@@ -1,7 +1,7 @@
 """Formats the phrases that say how many pods of a workload have a problem, such as "2 of 5"."""
 
 from kschedx.base.words import inflect
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 
 
 def format_part_of_total(count: int, total: int, noun: str) -> str:

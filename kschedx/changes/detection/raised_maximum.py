@@ -15,8 +15,8 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.scalers import workload_scaled_by
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.scalers import workload_scaled_by
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.change import Apply
 

@@ -6,8 +6,12 @@ from kschedx.changes.scenarios.missing_input import SAVE_AGAIN
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.rollbacks import has_ready_pod, restored_revision, revision_named
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.rollbacks import (
+    has_ready_pod,
+    restored_revision,
+    revision_named,
+)
 from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.snapshot import Snapshot
 

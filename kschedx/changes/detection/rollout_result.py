@@ -17,13 +17,13 @@ from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import RiskFacts, SuspectField
 from kschedx.changes.verdicts.risk import Risk
-from kschedx.diagnosis.rows.row import Row, in_label_order
 from kschedx.model.api.meta import Object
-from kschedx.model.cluster.ownership import template_source_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import template_source_of
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.unready_pods import Recovery
+from kschedx.rows.row import Row, in_label_order
 
 
 class RolloutResult(Record):

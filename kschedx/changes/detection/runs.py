@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from kschedx.base.deferred import DeferredClass
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.scenario import Simulated
 

@@ -20,16 +20,16 @@ from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.model.api.pod import PodSpec
 from kschedx.model.api.quantity import PODS, to_nano
 from kschedx.model.api.validation import InvalidField, ValidationFault
-from kschedx.model.cluster.claims import named_claims
-from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.snapshot.files.field_path import Where
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal, ResourceRefusal
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.storage.claims import named_claims
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.field_path import Where
 from kschedx.replay.engine.causes import claims, neighbours, placement, room
 
 if TYPE_CHECKING:
-    from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-    from kschedx.diagnosis.explain.evidence import Evidence
+    from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
+    from kschedx.diagnosis.evidence import Evidence
 
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _NODE_AFFINITY: Final = ("affinity", "nodeAffinity", _REQUIRED, "nodeSelectorTerms")
@@ -234,7 +234,7 @@ def _blame_node_rules(evidence: Evidence) -> Iterator[SuspectField]:
 
 def _blame_near_tolerations(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the fields by which the pod's tolerations narrowly miss a taint."""
-    from kschedx.diagnosis.explain.diagnoses.nodes.taints import near_tolerations
+    from kschedx.diagnosis.diagnoses.nodes.taints import near_tolerations
 
     for _, index, field in near_tolerations(evidence):
         key = evidence.pod.spec.tolerations[index].key

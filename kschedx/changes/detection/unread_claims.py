@@ -11,8 +11,8 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner, ordinal_of, pods_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner, ordinal_of, pods_of
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.controllers.statefulset_claims import (

@@ -12,7 +12,7 @@ from collections import Counter
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods, is_bound_to_fail
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.ownership import Owner, is_one_per_node
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.effect import Effect, Range, harmed_effects, worst_first

@@ -9,18 +9,18 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all, noun_and_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import CPU, MEMORY, show_amount
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pools import pools_of
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
+from kschedx.rows.row import Label, Row
 
 _MAX_COUNTED: Final = 100
 """The number of further pods at which counting stops."""

@@ -9,13 +9,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.missing_facts import describe_unseen_pods
+from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import SnapshotLacks
 from kschedx.replay.simulate.new_pod_doubts import missing_facts_of
 from kschedx.replay.simulate.undecided_pods import undecided_pod
 from kschedx.replay.simulate.world import World
+from kschedx.rows.row import Label, Row
 
 SAVE_ALL_PODS: Final = Row(
     Label.CHECK,
@@ -29,8 +29,8 @@ SAVE_AGAIN: Final = Row(
 
 def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     """Return one row on how to get the objects of these kinds; none if no kind can be saved."""
-    from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import resources_to_save
-    from kschedx.model.cluster.printed_commands import save_objects_command
+    from kschedx.diagnosis.diagnoses.scheduler.undecided import resources_to_save
+    from kschedx.model.cluster.wording.printed_commands import save_objects_command
 
     # `unread` has the kinds that the cluster was asked for in vain. Saving them would fail too.
     if forbidden := sorted(snapshot.unread.intersection(kinds)):

@@ -11,21 +11,21 @@ from kschedx.base.record import replace
 from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler, pending_summary
 from kschedx.changes.scenarios.pods import describe_unready_pod, why_not_removed
 from kschedx.changes.scenarios.summary import ENDLESS_SUMMARY, Summary
-from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE
+from kschedx.model.cluster.storage.claims import (
     bound_volumes,
     satisfies_volume_affinity,
     volume_node_affinity,
 )
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.placement import HOSTNAME, ZONE
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.effect_reader import active_pods_of, why_workload_failed
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.pod_limit import capacity_if_too_small
 from kschedx.replay.simulate.world import World
+from kschedx.rows.refusals import refusal_reason, refusal_rows
 
 
 def why_pods_are_missing(world: World, owner: Owner, new_pod: str = "") -> Summary:

@@ -11,15 +11,15 @@ from typing import Final
 from kschedx.base.overlay import changed_keys
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.summary import Summary
-from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
-from kschedx.diagnosis.explain.forecasts.if_pods_leave import deadlock_of
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence, evidence_without_autoscaler
+from kschedx.diagnosis.forecasts.if_pods_leave import deadlock_of
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.autoscalers.scale_up import ScaleUp
 from kschedx.replay.simulate.autoscaler import current_cluster_view, scale_up
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
+from kschedx.rows.row import Label, Row
 
 _MAX_REASON_WORDS: Final = 18
 """A longer reason about a lack of room is shortened, and moves into a row.
@@ -94,9 +94,9 @@ def pending_summary(
     `today` is the cluster before the simulation. If it is given, a row about something that has
     changed since begins with "by then". Without `lists_obstacles`, only the first one is named.
     """
-    from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import describe_shortage
-    from kschedx.diagnosis.explain.diagnoses.table import diagnose
-    from kschedx.diagnosis.explain.investigation import Investigation
+    from kschedx.diagnosis.diagnoses.capacity.lacks_room import describe_shortage
+    from kschedx.diagnosis.diagnoses.table import diagnose
+    from kschedx.diagnosis.investigation import Investigation
 
     symptom = f"{name} stays Pending"
     if evidence.attempt.winners:

@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from typing import Final
 
 from kschedx.base.words import inflect, join_few_names
-from kschedx.model.cluster.health import fault_of
-from kschedx.model.cluster.names import name_owner, relative_name
+from kschedx.model.cluster.status.health import fault_of
+from kschedx.model.cluster.wording.names import name_owner, relative_name
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, IN_PROGRESS
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World

@@ -13,13 +13,13 @@ from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.missing_input import how_to_save_rows, missing_input_rows
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.diagnosis.rows.evictions import eviction_rows, rows_beside_table
-from kschedx.diagnosis.rows.naming import Naming
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.world import World
+from kschedx.rows.evictions import eviction_rows, rows_beside_table
+from kschedx.rows.naming import Naming
+from kschedx.rows.row import Label, Row
 
 
 class Summary(Record):

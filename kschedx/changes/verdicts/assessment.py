@@ -32,12 +32,12 @@ from kschedx.changes.verdicts.same_risk import (
     same_risk_clause,
     shared_clause,
 )
-from kschedx.diagnosis.rows.effects import EffectTable, effect_table
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.events import Disruption
+from kschedx.rows.effects import EffectTable, effect_table
+from kschedx.rows.row import Label, Row
 
 IF_HARMLESS: Final = "If what is unknown does no harm"
 """The start of a sentence on what would happen if all doubts proved unfounded."""

@@ -11,8 +11,8 @@ from typing import Final
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_all, join_few_names
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.rows.row import Label, Row
 
 STAYS_DOWN: Final = "If not, it stays down until you roll back"
 """The value of `Assumption.if_not` for a workload that has no Ready pod if its new pods fail."""

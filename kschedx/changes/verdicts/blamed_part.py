@@ -9,8 +9,8 @@ from collections.abc import Sequence
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record
-from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
-from kschedx.model.cluster.references import ObjectName
+from kschedx.diagnosis.obstacles.obstacle import PodObstacle
+from kschedx.model.cluster.wording.references import ObjectName
 
 
 class BlamedPart(Record):

@@ -3,7 +3,7 @@
 from kschedx.base.published import published
 from kschedx.base.record import Record
 from kschedx.base.words import as_sentence_keeping_names
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 
 
 class BrokenWorkload(Record):

@@ -11,13 +11,13 @@ from typing import Final, Self
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
-from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.files.field_path import FieldPath
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import workload_kind
+from kschedx.model.snapshot.field_path import FieldPath
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
 from kschedx.replay.simulate.effect import Effect
+from kschedx.rows.row import Label, Row, fit_rows_to_card
 
 NEXT_ROLLOUT: Final = "next rollout"
 """The value of `RiskOrigin.about` for a risk in a workload's next rollout."""

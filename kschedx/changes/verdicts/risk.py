@@ -12,12 +12,12 @@ from typing import Any, Final, Self
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
-from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
-from kschedx.diagnosis.rows.row import Row
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
+from kschedx.diagnosis.obstacles.obstacle import PodObstacle
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.simulate.effect import BARE_POD, Effect
+from kschedx.rows.row import Row
 
 DRAIN: Final = "drain"
 """The value of `Risk.part` for a risk that was found in the simulation of a drain."""

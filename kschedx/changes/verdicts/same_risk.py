@@ -9,7 +9,7 @@ from typing import Final
 
 from kschedx.base.words import inflect, join_names
 from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode
-from kschedx.model.cluster.names import relative_name
+from kschedx.model.cluster.wording.names import relative_name
 
 _GROUPABLE_CODES: Final = (
     RiskCode.STUCK,

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 from kschedx.model.api.core import Service
 from kschedx.model.api.selectors import from_labels
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 
 

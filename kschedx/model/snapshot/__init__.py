@@ -1,7 +1,6 @@
-"""Reads a cluster into a `Snapshot`: its objects at one moment, and what could not be read.
+"""A `Snapshot`: the objects of a cluster at one moment, and what could not be read.
 
-Open `snapshot.py` first, and then `kinds.py`, the table of the kinds that are read. A snapshot
-comes from an API server (`live/`), from dumps and manifests (`files/`), or from pasted output of
-kubectl (`pasted/`). `admission/` completes objects as an API server would. `allow_list.py` and
-`redact/` decide what a saved snapshot may reveal.
+Open `snapshot.py` first, and then `kinds.py`, the table of the kinds that are read. The package
+`input` does the reading. `admission/` completes objects as an API server would, and `allow_list.py`
+decides what a saved snapshot may reveal.
 """

@@ -320,7 +320,7 @@ _EMPTY_VALUE_TYPES: Final[Mapping[str, Callable[[], Any]]] = {
 
 def _convert_to_type(value: Any, cls: Any) -> Any:
     """Convert plain values into an instance of `cls`. Raises WrongTypeError."""
-    from kschedx.model.snapshot.files.convert import convert, keep_string_spellings
+    from kschedx.model.api.convert import convert, keep_string_spellings
 
     return convert(keep_string_spellings(value, cls), cls)
 

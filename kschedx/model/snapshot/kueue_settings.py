@@ -11,12 +11,12 @@ import msgspec
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
+from kschedx.model.api.convert import WrongTypeError, convert
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.kueue import ADMISSION_GATES, KueueSettings
 from kschedx.model.api.meta import StringMap
 from kschedx.model.api.optional import KUEUE_CONFIG_MAP
 from kschedx.model.snapshot.config_maps import yaml_values
-from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.snapshot import Snapshot
 
 KUEUE_FILE: Final = "controller_manager_config.yaml"

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
+from kschedx.model.api.convert import WrongTypeError, convert
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -19,7 +20,6 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import WorkloadCondition
 from kschedx.model.ecosystem.conditions import BAD_IF_TRUE, GOOD_IF_TRUE
 from kschedx.model.ecosystem.drift import undoes_patches
-from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.kinds import POD_OWNERS, find_kind, is_group_meant
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 

@@ -20,8 +20,7 @@ from kschedx.base.words import (
     printable,
     printable_json,
 )
-from kschedx.diagnosis.rows.row import Row
-from kschedx.model.cluster.statements import StatementKind
+from kschedx.model.cluster.wording.statements import StatementKind
 from kschedx.output.render.json import report_to_dict
 from kschedx.output.render.statements.check import check_statements
 from kschedx.output.render.statements.pod_groups import group_statements, queue_statements
@@ -43,6 +42,7 @@ from kschedx.output.reports.simulation import SimulationReport
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 from kschedx.output.reports.what_if import WhatIfReport
 from kschedx.output.reports.why import WhyReport
+from kschedx.rows.row import Row
 
 MAX_ANSWER_LENGTH: Final = 6000
 """Maximum characters in an answer: below 2,000 tokens, even if object names take many tokens."""

@@ -14,14 +14,14 @@ from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import Approach, RemedyKind
 from kschedx.base.published import NodeNames
 from kschedx.base.record import Record
-from kschedx.diagnosis.rows.outcomes import Dip
-from kschedx.diagnosis.rows.row import Row
 from kschedx.model.api.json_patch import Operation
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.statements import StatementKind
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.wording.statements import StatementKind
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.outcomes import Dip
+from kschedx.rows.row import Row
 
 _FOLLOW_UP: Final[Mapping[str, str]] = {
     **dict.fromkeys(

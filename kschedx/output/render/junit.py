@@ -12,7 +12,7 @@ from xml.etree import ElementTree
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import NOT_CHECKED
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.reports.assumed_cluster import AssumedCluster
 from kschedx.output.reports.check import CheckReport

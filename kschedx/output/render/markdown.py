@@ -10,11 +10,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.cards.card import WhatToDo
 from kschedx.output.reports.cards.check import group_similar_notes, problem_card, summary_card
 from kschedx.output.reports.check import CheckReport, Problem
+from kschedx.rows.effects import HEADINGS, EffectTable
+from kschedx.rows.row import Label, Row
 
 _MARKDOWN_CHARACTER: Final = lazy_compile(r"([\\`*_{}\[\]#!|~])")
 """Matches a character that has a meaning in Markdown."""

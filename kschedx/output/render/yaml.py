@@ -15,11 +15,11 @@ from kschedx.advice.fix import Fix
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record
 from kschedx.base.words import CI_COMMAND, has_hidden_characters, printable
-from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.json_patch import Operation
-from kschedx.model.cluster.printed_commands import compact_json
+from kschedx.model.cluster.wording.printed_commands import compact_json
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.output.render.json import report_to_dict
+from kschedx.rows.row import Label
 
 _UNLIMITED_WIDTH: Final = 1_000_000
 _DEFAULTED_PATHS: Final = (

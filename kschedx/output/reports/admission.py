@@ -9,9 +9,9 @@ from kschedx.advice.fixes import Fixes
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record
 from kschedx.base.words import as_sentence_keeping_names, as_sentence_unless_ended
-from kschedx.diagnosis.rows.row import Label
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.output.reports.explanation import ReportedDiagnosis
+from kschedx.rows.row import Label
 
 
 class QuotaHolder(Record):

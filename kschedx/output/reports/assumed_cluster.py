@@ -10,7 +10,7 @@ from typing import Self
 from kschedx.base.published import NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, join_all, join_few_names
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
 
 

@@ -22,7 +22,6 @@ from kschedx.changes.detection.new_pods.additions import AssumedAddition
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.risk import Doubt, RiskCode, RiskTopic, Verdict
-from kschedx.diagnosis.rows.row import Row
 from kschedx.findings.accept import without_accepted
 from kschedx.findings.fail_on import FailOn, Strictness
 from kschedx.findings.findings import (
@@ -34,15 +33,16 @@ from kschedx.findings.findings import (
     format_position,
 )
 from kschedx.findings.rules import NOT_CHECKED, RULE_BY_CODE
-from kschedx.model.cluster.command_line import (
+from kschedx.input.files.repository_parts import PartState, RepositoryPart
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.files.field_path import ManifestField
-from kschedx.model.snapshot.files.repository_parts import PartState, RepositoryPart
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.reports.report import Report
 from kschedx.replay.simulate.effect import Effect, worst_per_workload
+from kschedx.rows.row import Row
 
 _SENTENCE_IF_UNCERTAIN: Final = {
     Verdict.REFUSED: "the change may be refused.",

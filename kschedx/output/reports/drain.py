@@ -11,7 +11,7 @@ from kschedx.base.published import Hidden
 from kschedx.base.words import MAX_NAMES_LISTED, format_count, join_names
 from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.changes.scenarios.rollout.report import Search
-from kschedx.model.cluster.pools import Pool
+from kschedx.model.cluster.nodes.pools import Pool
 from kschedx.output.reports.simulation import SimulationReport
 from kschedx.replay.simulate.controllers.facts import Basis
 

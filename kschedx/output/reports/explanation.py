@@ -17,45 +17,45 @@ from kschedx.advice.fixes import Fixes
 from kschedx.base.published import Facts, Hidden, NodeNames, published
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import as_sentence, as_sentence_unless_ended, join_few_names
-from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.forecasts.if_pods_leave import NO_WHAT_IF, PreemptionSummary, WhatIf
-from kschedx.diagnosis.explain.forecasts.outlook import old_pods_outlook
-from kschedx.diagnosis.explain.history.change import RecentChange
-from kschedx.diagnosis.explain.leads.lead import Lead
-from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
-from kschedx.diagnosis.explain.outage import down_workload
-from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
-from kschedx.diagnosis.explain.rejections.blockers import (
+from kschedx.diagnosis.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.forecasts.if_pods_leave import NO_WHAT_IF, PreemptionSummary, WhatIf
+from kschedx.diagnosis.forecasts.outlook import old_pods_outlook
+from kschedx.diagnosis.history.change import RecentChange
+from kschedx.diagnosis.leads.lead import Lead
+from kschedx.diagnosis.obstacles.obstacle import PodObstacle
+from kschedx.diagnosis.outage import down_workload
+from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
+from kschedx.diagnosis.rejections.blockers import (
     Blocker,
     Combination,
     NodeResult,
     ReportedCause,
 )
-from kschedx.diagnosis.explain.rejections.funnel_rows import (
+from kschedx.diagnosis.rejections.funnel_rows import (
     ClosestNode,
     FunnelRow,
 )
-from kschedx.diagnosis.explain.remark import Remark
-from kschedx.diagnosis.explain.reported.agreement import Agreement, AgreementStatus
-from kschedx.diagnosis.explain.reported.placement import Nomination, Placement
-from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
-from kschedx.diagnosis.explain.resources.requests import (
+from kschedx.diagnosis.remark import Remark
+from kschedx.diagnosis.reported.agreement import Agreement, AgreementStatus
+from kschedx.diagnosis.reported.placement import Nomination, Placement
+from kschedx.diagnosis.reported.recorded import RecordedMessage
+from kschedx.diagnosis.resources.requests import (
     Fragmentation,
     ResourceRequest,
 )
-from kschedx.diagnosis.explain.situation import Situation
-from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
-from kschedx.diagnosis.rows.row import Label, Row, in_label_order
-from kschedx.model.cluster.pools import Pool
-from kschedx.model.cluster.references import ObjectName, PodReference
-from kschedx.model.cluster.statements import Statement
-from kschedx.model.cluster.workload import WorkloadState
+from kschedx.diagnosis.situation import Situation
+from kschedx.diagnosis.topic import Topic, TopicParagraph
+from kschedx.model.cluster.nodes.pools import Pool
+from kschedx.model.cluster.wording.references import ObjectName, PodReference
+from kschedx.model.cluster.wording.statements import Statement
+from kschedx.model.cluster.workloads.pod_counts import WorkloadState
 from kschedx.model.snapshot.unknown_fields import UNNAMED
 from kschedx.replay.engine.attempt import UNKNOWN_SCORING
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.row import Label, Row, in_label_order
 
 if TYPE_CHECKING:
-    from kschedx.diagnosis.explain.investigation import Investigation
+    from kschedx.diagnosis.investigation import Investigation
 
 
 class ReportedDiagnosis(Record):

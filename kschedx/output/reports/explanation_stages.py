@@ -18,40 +18,40 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.preemption_rows import (
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.preemption_rows import (
     low_priority_row,
     priority_row,
 )
-from kschedx.diagnosis.explain.forecasts.priority_claim import outranks_running_pods
-from kschedx.diagnosis.explain.rejections.all_nodes import (
+from kschedx.diagnosis.forecasts.priority_claim import outranks_running_pods
+from kschedx.diagnosis.rejections.all_nodes import (
     NO_LONGER_TRIED,
     filter_results,
     rejections_of,
 )
-from kschedx.diagnosis.explain.rejections.blockers import (
+from kschedx.diagnosis.rejections.blockers import (
     causes_of,
     is_cordon,
     node_results,
     traces_of_all_nodes,
 )
-from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
-from kschedx.diagnosis.explain.rejections.funnel_rows import (
+from kschedx.diagnosis.rejections.funnel import FunnelStage
+from kschedx.diagnosis.rejections.funnel_rows import (
     ClosestNode,
     describe_shortfalls,
     funnel_rows,
 )
-from kschedx.diagnosis.explain.reported.recorded import recorded_message
-from kschedx.diagnosis.explain.resources.requests import (
+from kschedx.diagnosis.reported.recorded import recorded_message
+from kschedx.diagnosis.resources.requests import (
     fragmentations,
     resource_requests,
 )
-from kschedx.diagnosis.explain.situation import FITS_NO_NODE, Situation
-from kschedx.model.cluster.pod_workload import top_workload
-from kschedx.model.cluster.references import PodReference
+from kschedx.diagnosis.situation import FITS_NO_NODE, Situation
+from kschedx.model.cluster.wording.references import PodReference
+from kschedx.model.cluster.workloads.pod_workload import top_workload
 
 if TYPE_CHECKING:
-    from kschedx.diagnosis.explain.investigation import Investigation
+    from kschedx.diagnosis.investigation import Investigation
 from kschedx.output.reports.explanation import (
     Explanation,
     ReportedDiagnosis,
@@ -164,7 +164,7 @@ def with_summary(
     `with_rows` includes the rows of the diagnosis.
     """
     # Imported late, so that a command that only simulates starts without loading all diagnoses.
-    from kschedx.diagnosis.explain.diagnoses.table import all_remarks
+    from kschedx.diagnosis.diagnoses.table import all_remarks
 
     evidence = investigation.evidence
     diagnosis = ReportedDiagnosis.of(investigation, with_rows=with_rows)
@@ -245,7 +245,7 @@ def _explain_if_tried(evidence: Evidence | None, *, with_nodes: bool) -> Explana
 
     `evidence` is the result of that try. It is None for all other pods, and so is the explanation.
     """
-    from kschedx.diagnosis.explain.investigation import investigate
+    from kschedx.diagnosis.investigation import investigate
 
     if evidence is None:
         return None

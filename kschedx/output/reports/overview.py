@@ -2,8 +2,8 @@
 
 Each `OverviewRow` is one cause, such as "pool spot is full", with the pods and workloads that it
 holds up. It is unrelated to a `Row`, which is one labelled fact of an answer. This module only
-builds and merges the rows: `answers/overview.py` sorts them by urgency, and the fixes are added
-later. The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+builds and merges the rows: `answers/overview/order.py` sorts them by urgency, and the fixes are
+added later. The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
 """
 
 import enum
@@ -15,12 +15,12 @@ from kschedx.advice.fix import Fix
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence_unless_ended
-from kschedx.diagnosis.explain.diagnoses.kubelet.not_pending import RejectedByKubelet
-from kschedx.diagnosis.explain.reported.placement import RejectedPods
-from kschedx.diagnosis.rows.row import Row
-from kschedx.model.cluster.references import ObjectName
+from kschedx.diagnosis.diagnoses.kubelet.not_pending import RejectedByKubelet
+from kschedx.diagnosis.reported.placement import RejectedPods
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
+from kschedx.rows.row import Row
 
 
 class Forecast(Record):

@@ -26,14 +26,12 @@ from kschedx.base.words import (
     join_few_names,
     join_names,
 )
-from kschedx.diagnosis.explain.forecasts.higher_priority import describe_class
-from kschedx.diagnosis.explain.history.change import RecentChange
-from kschedx.diagnosis.explain.reported.placement import Nomination
-from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
-from kschedx.diagnosis.rows.row import Label, Row, in_label_order
-from kschedx.diagnosis.rows.victim_table import VictimTable
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.references import ObjectName
+from kschedx.diagnosis.forecasts.higher_priority import describe_class
+from kschedx.diagnosis.history.change import RecentChange
+from kschedx.diagnosis.reported.placement import Nomination
+from kschedx.diagnosis.topic import Topic, TopicParagraph
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.admission import AdmissionExplanation, QuotaHolder
 from kschedx.output.reports.candidates import RankedCandidate, Shortlist
 from kschedx.output.reports.preempt_sentences import (
@@ -49,6 +47,8 @@ from kschedx.output.reports.report import PodReport, not_replayed_clause
 from kschedx.output.reports.victims import EvictedPod, HigherPriority, RecordedVictim
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.row import Label, Row, in_label_order
+from kschedx.rows.victim_table import VictimTable
 
 COMPARISON_HEADING: Final = "Compared from left to right; the first difference decides"
 """The heading of the table that compares the candidate nodes."""

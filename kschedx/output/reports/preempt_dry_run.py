@@ -2,12 +2,12 @@
 
 If the pod fits no node, the scheduler makes a "dry run" of preemption: on each node, it leaves out
 the pods of lower priority and checks whether the pod then fits. This module copies the result into
-a `PreemptReport`. `answers/preempt.py` then adds the rest, such as the fixes.
+a `PreemptReport`. `answers/preemption/preempt.py` then adds the rest, such as the fixes.
 """
 
-from kschedx.diagnosis.explain.rejections.blockers import causes_of, unchecked_causes
+from kschedx.diagnosis.rejections.blockers import causes_of, unchecked_causes
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.cluster.references import PodReference
+from kschedx.model.cluster.wording.references import PodReference
 from kschedx.output.reports.candidates import RankedCandidate, Shortlist, possible_nominations
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.rejected_nodes import RejectedNodes, group_nodes_by_causes

@@ -13,7 +13,7 @@ from typing import Any, Final, TypeVar
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     Call,
     CommandLine,
 )

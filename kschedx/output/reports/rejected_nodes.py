@@ -10,8 +10,8 @@ from typing import Final
 from kschedx.base.published import NodeNames
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.explain.rejections.blockers import ReportedCause, causes_of
-from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
+from kschedx.diagnosis.rejections.blockers import ReportedCause, causes_of
+from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.replay.engine.causes.room import NO_DEVICES_CODE
 from kschedx.replay.engine.traces import NodeTrace
 

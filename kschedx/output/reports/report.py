@@ -13,10 +13,10 @@ from kschedx.base.published import NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import as_sentence, inflect, join_names
 from kschedx.base.work import SearchKind
-from kschedx.diagnosis.explain.rejections.blockers import ReportedCause
-from kschedx.diagnosis.explain.remark import ignored_fields_sentence
-from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
-from kschedx.model.cluster.references import PodReference
+from kschedx.diagnosis.rejections.blockers import ReportedCause
+from kschedx.diagnosis.remark import ignored_fields_sentence
+from kschedx.diagnosis.topic import Topic, TopicParagraph
+from kschedx.model.cluster.wording.references import PodReference
 
 _SEARCH_NAMES: Final = {
     SearchKind.FIXES: "the search for fixes",

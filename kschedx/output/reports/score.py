@@ -11,13 +11,13 @@ from typing import Self
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import field, replace
 from kschedx.base.words import Paragraph, format_count, join_names
-from kschedx.diagnosis.explain.rejections.blockers import (
+from kschedx.diagnosis.rejections.blockers import (
     ReportedCause,
     causes_of,
     unchecked_causes,
     unchecked_nodes,
 )
-from kschedx.model.cluster.references import PodReference
+from kschedx.model.cluster.wording.references import PodReference
 from kschedx.output.reports.report import PodReport, not_replayed_clause
 from kschedx.replay.engine.attempt import Attempt, NodeScore
 

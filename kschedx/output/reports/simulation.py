@@ -14,9 +14,9 @@ from kschedx.advice.fixes import RejectedFix
 from kschedx.base.published import Hidden, published
 from kschedx.base.words import as_sentence_unless_ended
 from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.report import Report
 from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses
+from kschedx.rows.row import Label, Row
 
 _WARNING_LABELS: Final = (Label.THEN, Label.HARM, Label.UNSURE, Label.ASSUMES, Label.NOTE)
 

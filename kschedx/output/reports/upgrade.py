@@ -27,12 +27,12 @@ from kschedx.changes.scenarios.rollout.report import (
 )
 from kschedx.changes.verdicts.assessment import Assessment, describe_verdict_counts
 from kschedx.changes.verdicts.risk import Doubt, Verdict
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.report import Report
 from kschedx.output.reports.simulation import SimulationReport, warning_lines
 from kschedx.replay.simulate.controllers.facts import Basis, StrategyStep
 from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses, worst_per_workload
+from kschedx.rows.row import Label, Row
 
 CANNOT_SIMULATE: Final = "its kind of rollout is not simulated"
 """The usual reason why a workload is not checked."""

@@ -13,9 +13,9 @@ from typing import Final
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import Paragraph, format_count, inflect
-from kschedx.diagnosis.explain.rejections.blockers import ReportedCause
-from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
-from kschedx.model.cluster.references import PodReference
+from kschedx.diagnosis.rejections.blockers import ReportedCause
+from kschedx.diagnosis.reported.agreement import AgreementStatus
+from kschedx.model.cluster.wording.references import PodReference
 from kschedx.output.reports.report import Report
 
 _MAX_REASONS: Final = 20

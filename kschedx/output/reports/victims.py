@@ -8,9 +8,9 @@ fields and `@published` properties appear in JSON, except for the `Hidden` field
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.explain.forecasts.higher_priority import describe_class
-from kschedx.model.cluster.references import ObjectName, PodReference
-from kschedx.model.cluster.statements import Origin
+from kschedx.diagnosis.forecasts.higher_priority import describe_class
+from kschedx.model.cluster.wording.references import ObjectName, PodReference
+from kschedx.model.cluster.wording.statements import Origin
 from kschedx.replay.simulate.outcome import Outcome
 
 

@@ -22,7 +22,7 @@ from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, Verdict
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.simulation import SimulationReport
 from kschedx.output.reports.upgrade import RolloutReport

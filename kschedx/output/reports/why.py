@@ -25,24 +25,24 @@ from kschedx.base.words import (
     join_names,
     noun_and_names,
 )
-from kschedx.diagnosis.explain.rejections.node_report import PodOnNode
-from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
-from kschedx.diagnosis.explain.reported.placement import RejectedPods
-from kschedx.diagnosis.explain.situation import Situation
-from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
-from kschedx.diagnosis.rows.effects import loss_clause
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.dead_nodes import DeadNodes, describe_unresponsive_nodes
-from kschedx.model.cluster.held_nodes import HeldNode
-from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.pod_workload import BARE_POD
-from kschedx.model.cluster.surroundings import AlsoReported
+from kschedx.diagnosis.rejections.node_report import PodOnNode
+from kschedx.diagnosis.reported.agreement import AgreementStatus
+from kschedx.diagnosis.reported.placement import RejectedPods
+from kschedx.diagnosis.situation import Situation
+from kschedx.diagnosis.topic import Topic, TopicParagraph
+from kschedx.model.cluster.nodes.dead_nodes import DeadNodes, describe_unresponsive_nodes
+from kschedx.model.cluster.nodes.held_nodes import HeldNode
+from kschedx.model.cluster.status.surroundings import AlsoReported
+from kschedx.model.cluster.workloads.ownership import workload_kind
+from kschedx.model.cluster.workloads.pod_workload import BARE_POD
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation, ReportedDiagnosis
 from kschedx.output.reports.overview import Incident, OverviewRow, overview_rows
 from kschedx.output.reports.report import Report
 from kschedx.output.reports.settled import Settled
 from kschedx.replay.simulate.effect import Effect, harmed_effects
+from kschedx.rows.effects import loss_clause
+from kschedx.rows.row import Label, Row
 
 _AGREEMENT_WORDS: Final = {
     AgreementStatus.AGREES: "matching",

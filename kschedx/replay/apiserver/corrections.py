@@ -10,7 +10,7 @@ from typing import Any
 
 from kschedx.base.record import Record
 from kschedx.model.api.field_paths import Path, with_field
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 
 
 class FieldCorrection(Record):

@@ -24,15 +24,23 @@ from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.apply import WriteMethod
-from kschedx.replay.apiserver.differences import ADDED_ANNOTATION_PREFIXES, FieldChange, differences
-from kschedx.replay.apiserver.documents import (
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.merging.differences import (
+    ADDED_ANNOTATION_PREFIXES,
+    FieldChange,
+    differences,
+)
+from kschedx.replay.apiserver.merging.workload_updates import (
+    WorkloadUpdate,
+    update_of,
+    update_of_saved,
+)
+from kschedx.replay.apiserver.objects.documents import (
     typed_with_defaults,
     typed_without_defaults,
     with_string_data_encoded,
 )
-from kschedx.replay.apiserver.named import RequestedObject
-from kschedx.replay.apiserver.workload_updates import WorkloadUpdate, update_of, update_of_saved
+from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.write import schema_in
 
 

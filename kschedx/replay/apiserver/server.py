@@ -20,6 +20,7 @@ from typing import Any, Final, Self
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
+from kschedx.model.api.convert import WrongTypeError
 from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -36,8 +37,8 @@ from kschedx.model.api.workloads.workload import (
     PodOwner,
     Workload,
 )
-from kschedx.model.cluster.ownership import templates_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.field_owners import FieldOwners
@@ -46,43 +47,42 @@ from kschedx.model.snapshot.admission.unread_fields import (
     with_start_in_template,
 )
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.files.convert import WrongTypeError
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.api_versions import refusal_if_not_served
-from kschedx.replay.apiserver.apply import WriteMethod
-from kschedx.replay.apiserver.controller_state import with_state_of_stored
-from kschedx.replay.apiserver.cron_jobs import with_marked_template
-from kschedx.replay.apiserver.differences import WRITABLE_METADATA
-from kschedx.replay.apiserver.documents import (
+from kschedx.replay.apiserver.dry_runs.earlier_steps import EarlierSteps
+from kschedx.replay.apiserver.dry_runs.questions import (
+    dry_run_question_for,
+    with_dry_run_answer,
+    with_real_pod,
+)
+from kschedx.replay.apiserver.errors import NoNamespaceError, RefusedError
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.merging.controller_state import with_state_of_stored
+from kschedx.replay.apiserver.merging.cron_jobs import with_marked_template
+from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
+from kschedx.replay.apiserver.merging.merge import without_ignored_nulls
+from kschedx.replay.apiserver.merging.new_version import StoredObject, propose_version
+from kschedx.replay.apiserver.objects.documents import (
     add_start_settings,
     containers_in,
     pod_spec_in,
     typed_with_defaults,
     with_string_data_encoded,
 )
-from kschedx.replay.apiserver.dry_run import (
-    dry_run_question_for,
-    with_dry_run_answer,
-    with_real_pod,
-)
-from kschedx.replay.apiserver.earlier_steps import EarlierSteps
-from kschedx.replay.apiserver.errors import NoNamespaceError, RefusedError
-from kschedx.replay.apiserver.fields import SchemaCheck
-from kschedx.replay.apiserver.known import KnownDocument, KnownObjects
-from kschedx.replay.apiserver.merge import without_ignored_nulls
-from kschedx.replay.apiserver.named import RequestedObject
-from kschedx.replay.apiserver.new_version import StoredObject, propose_version
-from kschedx.replay.apiserver.partial_copies import is_partial_copy, without_copy_mark
-from kschedx.replay.apiserver.preconditions import (
+from kschedx.replay.apiserver.objects.known import KnownDocument, KnownObjects
+from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy, without_copy_mark
+from kschedx.replay.apiserver.objects.revisions import Revisions, without_revision_name
+from kschedx.replay.apiserver.proposal import Proposal
+from kschedx.replay.apiserver.validation.api_versions import refusal_if_not_served
+from kschedx.replay.apiserver.validation.fields import SchemaCheck
+from kschedx.replay.apiserver.validation.preconditions import (
     dropped_resource_version,
     outdated_fields,
     uid_without_object,
 )
-from kschedx.replay.apiserver.proposal import Proposal
-from kschedx.replay.apiserver.revisions import Revisions, without_revision_name
-from kschedx.replay.apiserver.rules import Steps
-from kschedx.replay.apiserver.validation import as_invalid, is_placeholder, problems_of
+from kschedx.replay.apiserver.validation.refusals import as_invalid, is_placeholder, problems_of
+from kschedx.replay.apiserver.validation.rules import Steps
 from kschedx.replay.apiserver.write import DryRunResult, Write, schema_in
 
 PROTECTED_NAMESPACES: Final = ("default", "kube-public", "kube-system")

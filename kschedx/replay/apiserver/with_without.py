@@ -9,15 +9,15 @@ from collections.abc import Sequence
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.input.files.limits import DEFAULT_MAX_BYTES
+from kschedx.input.files.load import read_files
+from kschedx.input.files.sources import Document, OnRead
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.snapshot.bare_names import full_name
-from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
-from kschedx.model.snapshot.files.load import read_files
-from kschedx.model.snapshot.files.sources import Document, OnRead
 from kschedx.model.snapshot.snapshot import Snapshot
 
 ObjectName = tuple[type[Object], str]

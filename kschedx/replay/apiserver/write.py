@@ -16,12 +16,12 @@ from kschedx.model.api.schema import Schema, Value, schema_of
 from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import saved_options
 from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
-from kschedx.replay.apiserver.differences import FieldChange
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.merging.differences import FieldChange
+from kschedx.replay.apiserver.objects.named import RequestedObject
 
 
 class DryRunResult(Record):

@@ -14,7 +14,7 @@ from kschedx.model.api.karpenter import InstanceType
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, PodCondition
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.autoscalers.scale_up import ScaleUp
 from kschedx.replay.autoscalers.shortfalls import NodePoolShortfall
 

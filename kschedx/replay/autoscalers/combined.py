@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from kschedx.base.record import cached_property, replace
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.replay.autoscalers.scale_up import ScaleUp
 from kschedx.replay.autoscalers.shortfalls import NodePoolShortfall

@@ -14,17 +14,17 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.words import OnProgress, no_progress
+from kschedx.input.files.coverage import lacks_node_pools
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.pools import autoscaler_status
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.pools import autoscaler_status
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.ecosystem.node_groups import AUTOSCALER_IMAGE, AUTOSCALER_NAME, AUTOSCALER_TAINTS
 from kschedx.model.snapshot.config_maps import read_status
-from kschedx.model.snapshot.files.coverage import lacks_node_pools
 from kschedx.model.snapshot.group_members import group_creator
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.autoscaler import Autoscaler, AutoscalerSettings

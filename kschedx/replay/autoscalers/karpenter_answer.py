@@ -20,9 +20,9 @@ from kschedx.base.work import extra_work_limit
 from kschedx.model.api.karpenter import READY_CONDITIONS, NodePool, NodePoolCondition
 from kschedx.model.api.node import PREFER_NO_SCHEDULE, Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.daemon_pods import initial_pods_of_node
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.daemon_pods import initial_pods_of_node
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE, NODE_POOL
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -2,7 +2,7 @@
 
 A `Reason` has a kind and the values that it is about. For example, `Why.IN_OTHER_ZONE.of(zone="a")`
 is shown as "it is in zone a, and the pod needs another". The wording of every kind is in
-`kschedx.diagnosis.explain.autoscaling.reasons`, which also shows which values each kind needs.
+`kschedx.diagnosis.autoscaling.reasons`, which also shows which values each kind needs.
 """
 
 from __future__ import annotations

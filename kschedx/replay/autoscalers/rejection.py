@@ -7,7 +7,7 @@ the node to a copy of the cluster, and use this module to run those filters on i
 from collections.abc import Iterable
 
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.engine.scheduler import Scheduler

@@ -7,8 +7,8 @@ that a Pending pod gets no new node, so it reports that the answer is unknown.
 from collections.abc import Sequence
 
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.replay.autoscalers.autoscaler import AddedNode, Autoscaler

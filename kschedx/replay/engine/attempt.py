@@ -15,7 +15,7 @@ from kschedx.base.published import published
 from kschedx.base.record import Record, cached_property, field
 from kschedx.base.words import join_names
 from kschedx.model.api.label_syntax import join_errors
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import FITS, Cause, FilterFailed, FilterResult
 from kschedx.replay.engine.traces import NodeTrace, PluginResult, Traces
 

@@ -9,7 +9,7 @@ cannot start, with its numbers.
 from collections.abc import Mapping
 
 from kschedx.base.record import Record, field
-from kschedx.model.cluster.accounting import Amounts
+from kschedx.model.cluster.scheduling.accounting import Amounts
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.traces import NodeTrace
 

@@ -13,8 +13,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import PreemptionCandidate
 from kschedx.replay.engine.causes.cause import NotModelled
 from kschedx.replay.engine.traces import NodeTrace

@@ -11,7 +11,7 @@ from fractions import Fraction
 
 from kschedx.base.record import Record
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 
 Seconds = Fraction | int
 

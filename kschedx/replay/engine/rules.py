@@ -9,11 +9,11 @@ from collections.abc import Collection
 from typing import Self
 
 from kschedx.base.record import Record
-from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.device_claims import device_claim_name
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.device_claims import device_claim_name
+from kschedx.model.cluster.storage.claims import claim_name
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.causes.placement import ExcludedByPreFilter
 from kschedx.replay.engine.plugin import CycleError

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, ClassVar, Self
 
 from kschedx.base.errors import UsageError
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.decision import Decision, decision_of
 from kschedx.replay.engine.plugin import CycleError

@@ -28,7 +28,7 @@ from operator import itemgetter
 from typing import Any, Final, TypeVar
 
 from kschedx.base.record import Record, cached_property
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.causes.cause import FITS, NOT_CHECKED, Cause, FilterResult
 from kschedx.replay.engine.causes.room import InsufficientResource
 

@@ -19,7 +19,7 @@ from kschedx.model.api.kueue import NEVER, TRY_NEXT_FLAVOR, ResourceFlavorSpec
 from kschedx.model.api.pod import PodSpec
 from kschedx.model.api.quantity import PODS
 from kschedx.model.api.selectors import NodeSelectorTerm, NodeTerm
-from kschedx.model.cluster.placement import untolerated_taints
+from kschedx.model.cluster.scheduling.placement import untolerated_taints
 from kschedx.replay.kueue.preemption import PreemptionTarget, assume_evicted, find_targets
 from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, FlavorStarts, usage_of
 from kschedx.replay.kueue.quota import slot_of

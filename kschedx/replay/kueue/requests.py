@@ -19,7 +19,7 @@ from kschedx.model.api.pod import Container, Pod, PodSpec, ResourceList, Resourc
 from kschedx.model.api.policy import LimitRange, LimitRangeItem
 from kschedx.model.api.quantity import from_thousandths, scheduler_amount, to_nano
 from kschedx.model.api.scheduling import RuntimeClass
-from kschedx.model.cluster.accounting import Accounting, pod_requests
+from kschedx.model.cluster.scheduling.accounting import Accounting, pod_requests
 from kschedx.model.ecosystem.kueue_integrations import pod_shape
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.kueue.results import InvalidResources, PodSetQuota

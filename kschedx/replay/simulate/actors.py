@@ -9,8 +9,8 @@ simulation must not count on its nodes. The base class `Actors` reports no failu
 from typing import NamedTuple
 
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.needs import Need
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.status.needs import Need
+from kschedx.model.cluster.workloads.ownership import Owner
 
 
 class ActorFailure(NamedTuple):

@@ -3,7 +3,8 @@
 When a simulated controller creates a pod, this module gives it a UID and its defaults, and decides
 whether the API server refuses it, for example because of a ResourceQuota. A rollout creates many
 equal pods, so most results are cached. The reasons to refuse a pod come from
-`model/cluster/pod_creation.py`, `model/cluster/quotas.py` and `replay/simulate/refusals.py`.
+`model/cluster/admission/pod_creation.py`, `model/cluster/admission/quotas.py` and
+`replay/simulate/refusals.py`.
 """
 
 from functools import partial
@@ -17,12 +18,16 @@ from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kschedx.model.api.workloads.workload import REVISION_LABEL, Workload
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import QuotaRefusal, quota_refusals
 from kschedx.model.cluster.mutations.new_pod import admit_copy, admit_pod, next_pod_of
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import QuotaRefusal, quota_refusals
-from kschedx.model.cluster.revisions import is_of_revision, revisions_of, template_of_revision
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import (
+    is_of_revision,
+    revisions_of,
+    template_of_revision,
+)
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.simulation import Unknown

@@ -12,7 +12,7 @@ pod on that node uses it.
 from collections.abc import Callable, Mapping
 
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.attachments import (
+from kschedx.model.cluster.storage.attachments import (
     AttachedElsewhere,
     VolumeAttachmentState,
     attached_elsewhere,

@@ -35,12 +35,12 @@ from kschedx.model.api.selectors import (
 )
 from kschedx.model.api.storage import CSINode
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.daemon_pods import initial_pods_of_node
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.pod_view import PodView, replica_key
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.daemon_pods import initial_pods_of_node
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView, replica_key
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.node_groups import (
     CLUSTER_AUTOSCALER,

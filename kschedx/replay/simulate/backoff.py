@@ -17,10 +17,10 @@ from fractions import Fraction
 from typing import Final
 
 from kschedx.base.record import Record
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.retries import MAX_PAUSE_SECONDS
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.retries import MAX_PAUSE_SECONDS
+from kschedx.model.cluster.workloads.ownership import Owner
 
 _BASE_DELAY_SECONDS: Final = Fraction(5, 1000)
 _SYNCS_PER_CHANGE: Final = 3

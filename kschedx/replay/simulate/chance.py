@@ -20,8 +20,8 @@ from kschedx.base.work import extra_work_limit_in_allowance
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.clock import Seconds, Timing
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.end_state import evictions_by_workload
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod

@@ -20,7 +20,7 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner, template_of
+from kschedx.model.cluster.workloads.ownership import Owner, template_of
 from kschedx.replay.engine.causes.simulation import Deleted
 from kschedx.replay.simulate import nodes
 from kschedx.replay.simulate.conditions import Conditions

@@ -12,7 +12,7 @@ from types import MappingProxyType
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.replay.simulate.world import DEFAULT_POLICY, SchedulingPolicy, World

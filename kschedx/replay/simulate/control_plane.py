@@ -15,10 +15,10 @@ from typing import Final, Self
 from kschedx.base.record import cached_property
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.factory import Autoscaling
 from kschedx.replay.engine.scheduler import Ability, Scheduler

@@ -13,8 +13,8 @@ from typing import Final
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.events import Disruption
 
 BARE_POD: Final = "Pod"

@@ -16,12 +16,12 @@ from typing import Final, Self
 
 from kschedx.base.record import Record, cached_property
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import budget_health
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.operators import operator_of
-from kschedx.model.cluster.ownership import Owner, is_one_per_node, workload_kind
-from kschedx.model.cluster.pod_workload import workload_kind_and_name
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.budgets import budget_health
+from kschedx.model.cluster.workloads.operators import operator_of
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, workload_kind
+from kschedx.model.cluster.workloads.pod_workload import workload_kind_and_name
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.controllers.kinds import controller_of

@@ -19,12 +19,12 @@ from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import Node
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pools import pool_label
-from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.rollbacks import restored_revision
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
+from kschedx.model.cluster.nodes.pools import pool_label
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.rollbacks import restored_revision
 from kschedx.replay.engine.causes.simulation import Assumed, Unknown
 from kschedx.replay.simulate.autoscaler import autoscaler_of_node
 from kschedx.replay.simulate.controllers.controller import Controller

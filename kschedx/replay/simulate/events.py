@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from kschedx.base.record import Record, field
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.live_pod import LivePod
 
 STOPPED: Final = "stopped"

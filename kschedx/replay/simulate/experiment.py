@@ -22,10 +22,10 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner, owner_of, rollable_owner
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.revisions import with_restart_annotation
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of, rollable_owner
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate import chance

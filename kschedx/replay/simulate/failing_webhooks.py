@@ -12,16 +12,16 @@ from functools import cache
 from kschedx.base.record import Record, replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner, owner_of, pods_in_namespace
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.reported_refusals import WEBHOOK_FAILS, refusal_still_applies
-from kschedx.model.cluster.webhooks import (
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.reported_refusals import WEBHOOK_FAILS, refusal_still_applies
+from kschedx.model.cluster.admission.webhooks import (
     WEBHOOK_CONFIGURATION_KINDS,
     is_called_for,
     webhooks_named,
     webhooks_without_endpoint,
 )
-from kschedx.model.cluster.workload import time_of_last_failure
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_in_namespace
+from kschedx.model.cluster.workloads.pod_counts import time_of_last_failure
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.simulation import Unknown
 

@@ -23,8 +23,8 @@ from kschedx.model.api.node import (
     Node,
     Taint,
 )
-from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.placement import ZONE
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.replay.engine.causes.simulation import Stopped
 from kschedx.replay.simulate import nodes
 from kschedx.replay.simulate.change import Step

@@ -7,7 +7,7 @@ A misspelt "default-scheduler" is no such scheduler.
 """
 
 from kschedx.model.api.optional import RESOURCE_CLAIM_TEMPLATE
-from kschedx.model.cluster.scheduler_names import misspells_default_scheduler
+from kschedx.model.cluster.scheduling.scheduler_names import misspells_default_scheduler
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import SnapshotLacks
 from kschedx.replay.engine.causes.optional import DEVICE_CLAIM_PENDING

@@ -23,24 +23,24 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import PersistentVolume
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.attachments import (
+from kschedx.model.cluster.admission.webhooks import required_webhooks
+from kschedx.model.cluster.clock import Calendar, timestamps_of
+from kschedx.model.cluster.scheduling.placement import untolerated_taints
+from kschedx.model.cluster.status.readiness import is_dead, why_not_ready
+from kschedx.model.cluster.storage.attachments import (
     ATTACHMENT_KINDS,
     VolumeAttachmentState,
     find_attachments,
     holds_volumes,
 )
-from kschedx.model.cluster.budgets import BudgetIndex
-from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.clock import Calendar, timestamps_of
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.storage.claims import claim_name
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.budgets import BudgetIndex
+from kschedx.model.cluster.workloads.ownership import (
     Owner,
     workload_named_by_label,
     workloads_with_name_label,
 )
-from kschedx.model.cluster.placement import untolerated_taints
-from kschedx.model.cluster.readiness import is_dead, why_not_ready
-from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.webhooks import required_webhooks
 from kschedx.model.snapshot.kinds import OPERATOR_KINDS, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.simulation import CannotStart

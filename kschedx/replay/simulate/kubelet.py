@@ -14,11 +14,11 @@ from typing import Final
 from kschedx.model.api.node import NO_EXECUTE
 from kschedx.model.api.pod import FAILED, SUCCEEDED
 from kschedx.model.api.quantity import format_amounts
-from kschedx.model.cluster.host_ports import ports_overlap
-from kschedx.model.cluster.needs import Need, NeedKind
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
-from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.cluster.scheduling.host_ports import ports_overlap
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.status.needs import Need, NeedKind
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.causes.simulation import CannotStart, KubeletRejects
 from kschedx.replay.simulate.actors import ActorFailure
 from kschedx.replay.simulate.controllers.persistent_volumes import provisioners_of

@@ -9,8 +9,8 @@ from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import DELETION_COST_ANNOTATION, Pod
 from kschedx.model.api.workloads.workload import REVISION_LABEL
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner, ordinal_of
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner, ordinal_of
 
 
 class LivePod(Record, dict=True):

@@ -19,10 +19,14 @@ from kschedx.model.api.workloads.named_pod import NamedPod
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.operators import OperatorResource, operator_of_pod, whole_resource
-from kschedx.model.cluster.ownership import Owner, owner_of
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.operators import (
+    OperatorResource,
+    operator_of_pod,
+    whole_resource,
+)
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 from kschedx.model.ecosystem.operator_pods import POD_RULES
 from kschedx.model.ecosystem.pod_replacement import UNKNOWN_OPERATOR, PodReplacement, replacement_of
 from kschedx.model.ecosystem.pod_rules import PodRules

@@ -8,8 +8,8 @@ little. These checks run when a simulation has ended. They write their reasons t
 
 from collections.abc import Iterable
 
-from kschedx.model.cluster.missing_facts import MissingFact, missing_fact
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.status.missing_facts import MissingFact, missing_fact
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.world import World
 

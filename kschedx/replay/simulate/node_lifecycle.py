@@ -18,7 +18,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE
+from kschedx.model.cluster.scheduling.placement import BETA_REGION, BETA_ZONE, REGION, ZONE
 
 # These follow from the defaults of kube-controller-manager.
 _SECONDS_PER_NODE: Final = 10  # --node-eviction-rate=0.1

@@ -16,9 +16,9 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.node import NO_SCHEDULE, UNSCHEDULABLE, Node, Taint
-from kschedx.model.cluster.daemon_pods import static_pods
-from kschedx.model.cluster.new_nodes import copy_driver_objects
-from kschedx.model.cluster.ownership import owner_of
+from kschedx.model.cluster.nodes.daemon_pods import static_pods
+from kschedx.model.cluster.nodes.new_nodes import copy_driver_objects
+from kschedx.model.cluster.workloads.ownership import owner_of
 from kschedx.replay.engine.queue import NodeEvent
 from kschedx.replay.simulate import kubelet
 from kschedx.replay.simulate.events import CLIENT

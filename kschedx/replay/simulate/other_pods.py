@@ -12,11 +12,11 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import Record
-from kschedx.model.cluster.new_nodes import permanent_taints
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.nodes.new_nodes import permanent_taints
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.undecided_pods import possible_nodes

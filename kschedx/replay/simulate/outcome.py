@@ -15,7 +15,7 @@ from typing import Final
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.effect import BARE_POD, Effect, combine_across_orders
 from kschedx.replay.simulate.victim import PreemptedPod, victims_across
 

@@ -12,12 +12,16 @@ from itertools import islice
 from typing import Final
 
 from kschedx.base.work import MAX_EXTRA_WORK, Units
-from kschedx.model.cluster.new_nodes import permanent_taints
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity, untolerated_taints
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.new_nodes import permanent_taints
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.scheduling.placement import (
+    HOSTNAME,
+    RequiredNodeAffinity,
+    untolerated_taints,
+)
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 

@@ -8,8 +8,8 @@ can still be said about such a workload, for example that not even empty nodes w
 from typing import Final
 
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.world import World
 
 MAX_PODS_PER_CONTROLLER: Final = 1000

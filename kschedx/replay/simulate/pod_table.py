@@ -13,7 +13,7 @@ from itertools import filterfalse
 from kschedx.base.caching import LazyDict
 from kschedx.base.overlay import updated_mapping
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import in_namespace
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.snapshot_pods import SnapshotPods

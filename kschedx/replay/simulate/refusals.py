@@ -24,29 +24,36 @@ from kschedx.model.api.workloads.workload import (
     RESTART_ANNOTATION,
     Workload,
 )
-from kschedx.model.cluster.events import ReportedMessage
-from kschedx.model.cluster.mutations.example import stored_workload
-from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, names_by_refusal_code
-from kschedx.model.cluster.ownership import Owner, template_of, templates_of
-from kschedx.model.cluster.pod_creation import (
+from kschedx.model.cluster.admission.named_objects import (
+    KINDS_BY_REFUSAL_CODE,
+    names_by_refusal_code,
+)
+from kschedx.model.cluster.admission.pod_creation import (
     CreationRefusal,
     creation_refusals,
     dry_run_refusal,
     security_refusal,
 )
-from kschedx.model.cluster.quotas import QuotaRefusal, replica_set_refusal
-from kschedx.model.cluster.replayed_refusals import replay_reproduces_refusal
-from kschedx.model.cluster.reported_refusals import (
+from kschedx.model.cluster.admission.quotas import QuotaRefusal, replica_set_refusal
+from kschedx.model.cluster.admission.replayed_refusals import replay_reproduces_refusal
+from kschedx.model.cluster.admission.reported_refusals import (
     CREATION_REFUSED,
     WEBHOOK_FAILS,
     default_security_level,
     refusal_in,
     refusal_still_applies,
 )
-from kschedx.model.cluster.revisions import changes_since, revisions_of, template_changes
-from kschedx.model.cluster.workload import NO_REPLICA_SET, has_failure_on_record, workload_state
-from kschedx.model.cluster.workload_progress import has_unseen_change
+from kschedx.model.cluster.mutations.example import stored_workload
+from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.status.events import ReportedMessage
+from kschedx.model.cluster.workloads.ownership import Owner, template_of, templates_of
+from kschedx.model.cluster.workloads.pod_counts import (
+    NO_REPLICA_SET,
+    has_failure_on_record,
+    workload_state,
+)
+from kschedx.model.cluster.workloads.revisions import changes_since, revisions_of, template_changes
+from kschedx.model.cluster.workloads.workload_progress import has_unseen_change
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import traits_of
 from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION

@@ -24,14 +24,14 @@ from kschedx.base.words import join_few_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.attachments import AttachedElsewhere
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import POD_OBJECTS, QuotaRefusal
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.daemon_pods import DaemonNodeFilter
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.quotas import POD_OBJECTS, QuotaRefusal
-from kschedx.model.cluster.revisions import revision_number, without_hash
-from kschedx.model.cluster.rollbacks import (
+from kschedx.model.cluster.nodes.daemon_pods import DaemonNodeFilter
+from kschedx.model.cluster.storage.attachments import AttachedElsewhere
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import revision_number, without_hash
+from kschedx.model.cluster.workloads.rollbacks import (
     POSSIBLE_REVISION_ANNOTATION,
     has_saved_fields_of,
     revision_named,

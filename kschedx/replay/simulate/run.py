@@ -15,7 +15,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.work import work_done
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.readiness import ready_since
+from kschedx.model.cluster.status.readiness import ready_since
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate import chance

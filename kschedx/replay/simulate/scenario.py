@@ -11,8 +11,8 @@ from collections.abc import Callable
 from typing import Any, Protocol, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.change import Apply, Change, Step
 from kschedx.replay.simulate.control_plane import ControlPlane

@@ -7,9 +7,9 @@ changed nodes, and builds the next view only when it is needed.
 
 from collections.abc import Mapping
 
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 
 

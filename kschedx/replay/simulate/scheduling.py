@@ -22,7 +22,7 @@ from typing import Final
 
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.leaderworkerset import GROUP_INDEX_LABEL
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import Preemption
 from kschedx.replay.engine.candidates import displaced_nominees
 from kschedx.replay.engine.causes.simulation import NOT_TRIED, Deleted

@@ -12,7 +12,12 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.model.api.volcano import PodGroup
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.pod_groups import group_name, new_group, unread_kinds, with_group
+from kschedx.model.cluster.scheduling.pod_groups import (
+    group_name,
+    new_group,
+    unread_kinds,
+    with_group,
+)
 from kschedx.replay.engine.batch import Batch, Group
 from kschedx.replay.engine.causes.simulation import Deleted, Unknown
 from kschedx.replay.engine.decision import decision_of

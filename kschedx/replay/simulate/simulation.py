@@ -24,12 +24,12 @@ from kschedx.base.work import Units, charge_work
 from kschedx.model.api.feature_gates import RESIZE_PREEMPTION_GATE
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.accounting import resize_may_evict
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.revisions import without_hash
-from kschedx.model.cluster.rollbacks import restored_revision
+from kschedx.model.cluster.scheduling.accounting import resize_may_evict
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import without_hash
+from kschedx.model.cluster.workloads.rollbacks import restored_revision
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate import kubelet, scheduling
 from kschedx.replay.simulate.autoscaler import AutoscalerLoop

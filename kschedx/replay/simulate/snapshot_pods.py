@@ -14,16 +14,16 @@ from kschedx.base.caching import LazyDict
 from kschedx.base.record import cached_property
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import Calendar, Seconds
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.status.readiness import ready_since
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import (
     Owner,
     keys_by_controller,
     owner_of,
     workload_named_by_label,
     workloads_with_name_label,
 )
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.readiness import ready_since
-from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.live_pod import LivePod
 
 _LONG_AGO: Final = -(10**9)

@@ -18,11 +18,11 @@ from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_starts import PodStart
-from kschedx.model.cluster.required_objects import deleted_account_obstacles
-from kschedx.model.cluster.start_obstacles import OS_LABEL, StartObstacle
-from kschedx.model.cluster.started_pods import has_started, sources_of
+from kschedx.model.cluster.startup.pod_starts import PodStart
+from kschedx.model.cluster.startup.required_objects import deleted_account_obstacles
+from kschedx.model.cluster.startup.start_obstacles import OS_LABEL, StartObstacle
+from kschedx.model.cluster.startup.started_pods import has_started, sources_of
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.requirements import REQUIRES_ANNOTATION
 from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, start_settings_of
 from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION

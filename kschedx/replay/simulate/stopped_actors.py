@@ -17,10 +17,10 @@ from collections.abc import Callable
 
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.needs import Need, NeedKind
-from kschedx.model.cluster.node_kinds import is_control_plane
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.node_kinds import is_control_plane
+from kschedx.model.cluster.status.needs import Need, NeedKind
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, has_too_many_unready
 from kschedx.model.ecosystem.taints import ETCD_ROLE
 from kschedx.replay.engine.causes.simulation import Stopped

@@ -14,8 +14,8 @@ from collections import Counter
 from kschedx.model.api.meta import Object, kind_name
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.ownership import Owner, owner_of
+from kschedx.model.cluster.storage.claims import claim_name
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.pod_table import PodTable

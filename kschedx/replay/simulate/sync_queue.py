@@ -6,7 +6,7 @@ input gives the same result.
 
 from heapq import heappop, heappush
 
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 
 
 class SyncQueue(dict[Owner, None]):

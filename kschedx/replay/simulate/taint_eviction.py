@@ -12,7 +12,7 @@ from functools import partial
 from typing import Final
 
 from kschedx.model.api.node import NO_EXECUTE, TAINT_PREFIX, Node, Taint
-from kschedx.model.cluster.placement import tolerates
+from kschedx.model.cluster.scheduling.placement import tolerates
 from kschedx.replay.engine.causes.simulation import Deleted
 from kschedx.replay.simulate.events import EVICTION, Disruption
 from kschedx.replay.simulate.live_pod import LivePod

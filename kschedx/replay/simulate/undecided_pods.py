@@ -8,8 +8,8 @@ with a lenient scheduler, which takes such rules as met.
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.decision import Decision
 from kschedx.replay.engine.scheduler import Decisions, Scheduler

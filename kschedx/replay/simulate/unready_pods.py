@@ -10,12 +10,12 @@ import enum
 from collections.abc import Callable, Iterable, Mapping
 
 from kschedx.model.api.pod import PodSpec
-from kschedx.model.cluster.attachments import VolumeAttachmentState, attached_elsewhere
-from kschedx.model.cluster.needs import RETRY_SECONDS
-from kschedx.model.cluster.ownership import Owner, is_one_per_node
-from kschedx.model.cluster.readiness import why_not_ready
-from kschedx.model.cluster.start_progress import StartProgress
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.startup.start_progress import StartProgress
+from kschedx.model.cluster.status.needs import RETRY_SECONDS
+from kschedx.model.cluster.status.readiness import why_not_ready
+from kschedx.model.cluster.storage.attachments import VolumeAttachmentState, attached_elsewhere
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS
 from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -6,7 +6,7 @@ replicas are interchangeable, so any new pod may stand for any victim.
 
 from collections.abc import Iterator
 
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.initial_state import InitialState

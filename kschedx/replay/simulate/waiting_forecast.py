@@ -13,12 +13,12 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.work import extra_work_limit
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.clock import age_of
-from kschedx.model.cluster.health import fault_of
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.start_progress import StartProgress
-from kschedx.model.cluster.workload_progress import is_controller_behind
+from kschedx.model.cluster.startup.start_progress import StartProgress
+from kschedx.model.cluster.status.health import fault_of
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.workload_progress import is_controller_behind
 from kschedx.replay.simulate.change import Settle
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.effect_reader import active_pods_of, workload_of_event

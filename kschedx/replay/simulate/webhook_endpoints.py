@@ -12,9 +12,14 @@ from kschedx.base.record import Record
 from kschedx.model.api.core import Service
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.webhooks import Webhook
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.reported_refusals import WEBHOOK_FAILS
-from kschedx.model.cluster.webhooks import is_called_for, required_webhooks, selects, service_pods
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.reported_refusals import WEBHOOK_FAILS
+from kschedx.model.cluster.admission.webhooks import (
+    is_called_for,
+    required_webhooks,
+    selects,
+    service_pods,
+)
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.simulation import CannotStart
 from kschedx.replay.simulate.live_pod import LivePod

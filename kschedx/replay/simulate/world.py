@@ -20,13 +20,13 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodCondition
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.attachments import holds_volumes
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.device_claims import release_devices, with_claims
-from kschedx.model.cluster.ownership import Owner, is_one_per_node
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import QuotaRefusal
+from kschedx.model.cluster.scheduling.device_claims import release_devices, with_claims
+from kschedx.model.cluster.storage.attachments import holds_volumes
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.queue import PodChangeKind, PodEvent
 from kschedx.replay.simulate.control_plane import ControlPlane

@@ -16,11 +16,11 @@ from kschedx.base.record import cached_property
 from kschedx.base.work import Units, charge_work, stop_if_out_of_work
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.budgets import BudgetIndex
 from kschedx.model.cluster.clock import Seconds, Timing
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.budgets import BudgetIndex
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.scale_up import ScaleUp
 from kschedx.replay.simulate.admission import SimulatedAdmission

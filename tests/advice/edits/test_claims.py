@@ -5,8 +5,8 @@ import pytest
 from kschedx.advice.edits.claims import ProvideClaim, RecreateClaim
 from kschedx.advice.kubectl.recreation import recreate_claim_command
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import storage_class_name
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.storage.claims import storage_class_name
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from tests.builders import cluster, pod
 from tests.storage_builders import claim, storage_class, volume
 

@@ -5,7 +5,7 @@ import pytest
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.edits.nodes import LabelNodes, RaiseMaxPods
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from tests.builders import cluster, node, pod
 
 ZONE, OLD = "topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone"

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.diagnosis.explain.cards import parts_of
+from tests.diagnosis.cards import parts_of
 from tests.questions import ask
 from tests.replay.autoscalers.node_pools import CAPACITY, NOW, TYPE, ZONE, item, node_pool
 

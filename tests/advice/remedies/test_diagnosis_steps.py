@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
 from tests.advice.cards import Card, in_why_and_try, of_new_workload, why
 from tests.advice.objects import attached_disk, claim_volume, with_container
 from tests.questions import answer_to

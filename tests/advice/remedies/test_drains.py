@@ -1,6 +1,6 @@
 """The fixes of a drain that gets stuck have no needless step, and explain a long duration."""
 
-from kschedx.answers.drain import DrainPlan, simulate_drain
+from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
 from tests.advice.cards import tried
 from tests.replay.simulate.clusters import (
     budget,

@@ -3,8 +3,8 @@
 import pytest
 
 from kschedx.advice.edits.moves import HoldPods
-from kschedx.diagnosis.rows.row import Label
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.rows.row import Label
 from tests.advice.found import texts
 from tests.replay.simulate.clusters import cluster, deployment, pod
 from tests.replay.simulate.stuck_restarts import (

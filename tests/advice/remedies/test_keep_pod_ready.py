@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.advice.remedies.keep_pod_ready import AddReplica, SpreadReplicas
 from kschedx.advice.trials.amounts import minimize_amounts
-from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
 from tests.advice.cards import tried
 from tests.advice.objects import attached_disk, claim_volume
 from tests.replay.simulate.clusters import deployment, node

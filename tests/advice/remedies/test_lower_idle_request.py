@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.input.files.settings_file import read_value
 from tests.advice.cards import Card
 from tests.questions import ask
 from tests.screens import Screen, flat

@@ -1,6 +1,6 @@
 """A request of the pod is lowered, so that it fits a node, a quota or a LimitRange."""
 
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_requests
 from tests.advice.cards import applied, in_why_and_try, of_cell, of_new_workload, output_of, why
 from tests.advice.objects import limit_range, with_container

@@ -9,11 +9,11 @@ import pytest
 
 from kschedx.advice.fix import Relation
 from kschedx.advice.remedies.new_nodes.models import node_like
-from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
-from kschedx.model.cluster.new_nodes import per_node_labels
+from kschedx.model.cluster.nodes.new_nodes import per_node_labels
+from kschedx.rows.row import Label
 from tests.advice.cards import asked, in_why_and_try, of_cell, of_new_workload, why
 from tests.advice.found import fixes_for, fixes_for_pod, texts
 from tests.builders import cluster, node, pod, setup, snapshot

@@ -2,9 +2,9 @@
 
 import pytest
 
-from kschedx.diagnosis.explain.forecasts.higher_priority import Priority, priority_for
-from kschedx.diagnosis.rows.row import Label
+from kschedx.diagnosis.forecasts.higher_priority import Priority, priority_for
 from kschedx.model.api.pod import Pod
+from kschedx.rows.row import Label
 from tests.advice.cards import in_why_and_try, of_new_workload, stuck_rollout, why
 from tests.advice.found import texts
 from tests.advice.objects import attached_disk, claim_volume

@@ -2,10 +2,10 @@
 
 from kschedx.advice.edits.workloads import ScaleDown
 from kschedx.advice.harm import forbidden_reason
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_requests
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from tests.advice.cards import of_release
 from tests.advice.objects import with_container
 from tests.replay.simulate.clusters import (

@@ -1,6 +1,6 @@
 """A partition holds the rollout of a StatefulSet after its first pod."""
 
-from kschedx.diagnosis.rows.row import Label
+from kschedx.rows.row import Label
 from tests.advice.cards import tried
 from tests.advice.found import texts
 from tests.replay.simulate.clusters import cluster, node, pod

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kschedx.advice.kubectl.recreation import copy_class_command
-from kschedx.model.cluster.printed_commands import await_revision_command, replace_command
+from kschedx.model.cluster.wording.printed_commands import await_revision_command, replace_command
 from tests.advice.cards import answer_of, output_of
 from tests.advice.objects import attached_disk, claim_volume, job, namespaced, quota
 from tests.case_files import FIXTURES

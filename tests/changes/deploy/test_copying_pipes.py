@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.changes.deploy.shell.reading import read_script
-from kschedx.model.cluster.printed_commands import copy_command, create_command
+from kschedx.model.cluster.wording.printed_commands import copy_command, create_command
 from tests.advice.cards import output_of
 from tests.advice.objects import namespaced, storage_class
 from tests.replay.simulate.clusters import node, pod

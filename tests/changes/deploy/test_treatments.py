@@ -6,7 +6,7 @@ from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.treatments import FIELDS, Treatment, treatment_at
 from kschedx.model.api.schema import Schema, read_generated_table, schema_of
 from kschedx.model.api.served_kinds import is_stable, served_kinds
-from kschedx.replay.apiserver.named import kind_of_manifest
+from kschedx.replay.apiserver.objects.named import kind_of_manifest
 
 TYPES = {row[0] for row in read_generated_table("kschedx.model.api.schema", "api_fields.tsv")}
 OF_ALL_KINDS = {"apiVersion", "kind", "metadata", "spec", "status"}

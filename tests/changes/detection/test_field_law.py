@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.changes.deploy.treatments import FIELDS, Treatment
-from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.input.files.settings_file import read_value
 from tests.changes.detection.manifests import both_reports, saved
 from tests.changes.detection.recordings import FOLDER, cluster_of, manifest_of, merged, risks_of
 

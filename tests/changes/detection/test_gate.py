@@ -8,7 +8,7 @@ import pytest
 from kschedx.base.record import replace
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.findings.accept import accept_values_for
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from tests.changes.detection.changes import CHANGES, Change
 from tests.questions import ask
 

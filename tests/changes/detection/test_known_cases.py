@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from kschedx.answers.known_cases import KnownCases
-from kschedx.answers.node_cases import Case
+from kschedx.answers.nodes.known_cases import KnownCases
+from kschedx.answers.nodes.node_cases import Case
 from tests.questions import ask_about
 from tests.replay.simulate.clusters import (
     budget,

@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from kschedx.replay.apiserver.patches import json_patched
+from kschedx.replay.apiserver.merging.patches import json_patched
 from tests.changes.detection.manifests import deployment, job_spec, manifest, named, running, saved
 from tests.changes.detection.recordings import merged, risks_of, tried
 from tests.questions import ask

@@ -6,7 +6,7 @@ import json
 import pytest
 
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.replay.apiserver.patches import json_patched
+from kschedx.replay.apiserver.merging.patches import json_patched
 from tests.changes.detection.promises import promised_risk, with_option
 from tests.changes.detection.recordings import (
     RECORDED,

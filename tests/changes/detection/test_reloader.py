@@ -2,8 +2,8 @@
 
 import pytest
 
+from kschedx.input.files.load import read_files
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.snapshot.files.load import read_files
 from tests.changes.detection.manifests import both_reports, deployment, manifest, running
 from tests.changes.detection.recordings import merged, risks_of, tried
 from tests.questions import ask

@@ -9,7 +9,7 @@ import pytest
 
 from tests.changes.detection.manifests import manifest, running, saved, template
 from tests.changes.detection.recordings import merged, report_of, tried
-from tests.model.repository.trees import needs_programs
+from tests.input.repository.trees import needs_programs
 from tests.questions import ask
 
 KNOWN_KEY = {"name": "K", "valueFrom": {"secretKeyRef": {"name": "known", "key": "k"}}}

@@ -3,10 +3,10 @@
 import pytest
 
 from kschedx.cli.main import run
+from kschedx.input.files.load import read_files
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.cluster.managed_by import managed_by
-from kschedx.model.snapshot.files.load import read_files
-from kschedx.replay.apiserver.documents import metadata_of
+from kschedx.model.cluster.workloads.managed_by import managed_by
+from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.write import Write
 from tests.changes.detection.manifests import deployment, manifest, messages, running, saved
 from tests.changes.detection.recordings import merged, report_of, risks_of, tried

@@ -3,12 +3,12 @@
 import importlib
 from pathlib import Path
 
-from kschedx.answers.check import check
-from kschedx.answers.setup import set_up
+from kschedx.answers.manifests.check import check
+from kschedx.answers.question.setup import set_up
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.findings.rules import RULE_BY_CODE
 from kschedx.findings.settings import CheckSettings
-from kschedx.model.snapshot.files.manifests import read_manifests
+from kschedx.input.files.manifests import read_manifests
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.findings.rules.objects import TWO
 from tests.findings.sets import manifests, report

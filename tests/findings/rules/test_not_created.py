@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.model.api.release import Release
 from tests.builders import setup
 from tests.findings.rules.cases.not_created import CASES

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.model.snapshot.files.manifests import read_manifests
+from kschedx.input.files.manifests import read_manifests
 from tests.findings.rules.cases.not_rendered import CASES
 from tests.findings.rules.objects import TWO
 from tests.findings.sets import report, workload

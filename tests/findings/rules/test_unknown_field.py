@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.answers.check import check
-from kschedx.answers.setup import set_up
+from kschedx.answers.manifests.check import check
+from kschedx.answers.question.setup import set_up
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.findings.rules.cases.unknown_field import CASES

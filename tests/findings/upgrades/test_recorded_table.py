@@ -9,7 +9,7 @@ import pytest
 
 from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR
 from kschedx.model.api.served_kinds import served_kinds
-from kschedx.replay.apiserver.update_rules import update_rules
+from kschedx.replay.apiserver.validation.update_rules import update_rules
 from tests.case_files import FIXTURES
 from tests.findings.sets import document, manifests, workload
 from tests.findings.upgrades.objects import db

@@ -7,11 +7,11 @@ from typing import Any
 
 import msgspec
 
+from kschedx.input.files.load import apply_server_defaults, read_files
 from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.release import parse_release
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.files.load import apply_server_defaults, read_files
 from tests.judges.admission.mutations import INTERFACE, REQUIRED
 from tests.judges.admission.tenant import WORKLOADS
 from tests.judges.helm.verdicts import kschedx

@@ -11,9 +11,9 @@ from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import RolloutRun
+from kschedx.input.files.manifests import parse_manifests
 from kschedx.model.api.json_patch import patched_document
 from kschedx.model.api.release import parse_release
-from kschedx.model.snapshot.files.manifests import parse_manifests
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.rollout import Rollout
 from tests.builders import control_plane

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path
 
-from kschedx.model.snapshot.pasted.scraps import Scanner
+from kschedx.input.pasted.scraps import Scanner
 from tests.judges.describe.compare import (
     SAME,
     WORK,

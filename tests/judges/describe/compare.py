@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 from unittest.mock import patch
 
-from kschedx.diagnosis.explain import replay
-from kschedx.diagnosis.explain.diagnoses import table as pod_table
-from kschedx.diagnosis.explain.diagnoses.storage.in_use import VolumeElsewhere
-from kschedx.diagnosis.explain.diagnoses.workloads import table as workload_table
+from kschedx.diagnosis import replay
+from kschedx.diagnosis.diagnoses import table as pod_table
+from kschedx.diagnosis.diagnoses.storage.in_use import VolumeElsewhere
+from kschedx.diagnosis.diagnoses.workloads import table as workload_table
 from tests.judges.fixes.follow import CannotFollowError, follow
 from tests.judges.fixes.random_clusters import scheduler
 from tests.questions import ask

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 import msgspec
 
 from kschedx.advice.fix import Fix
-from kschedx.answers.setup import set_up
+from kschedx.answers.question.setup import set_up
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.batch import Batch
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.judges.fixes.follow import CannotFollowError, Object, World

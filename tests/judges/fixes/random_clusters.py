@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 
 import msgspec
 
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.model.api.release import Release
 from kschedx.output.render.json import render_json
 from tests.builders import setup

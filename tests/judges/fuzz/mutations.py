@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import msgspec.inspect as types
 
-from kschedx.model.snapshot.files.convert import type_info
+from kschedx.model.api.convert import type_info
 from kschedx.model.snapshot.kinds import kind_of
 
 Json = Any

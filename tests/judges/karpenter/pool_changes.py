@@ -17,8 +17,8 @@ from itertools import count
 import msgspec
 
 from kschedx.advice.edits.autoscaler import NodePoolEdit
-from kschedx.answers.setup import set_up
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.answers.question.setup import set_up
 from kschedx.base.record import replace
 from kschedx.model.api.karpenter import InstanceType
 from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings

@@ -2,15 +2,15 @@
 
 import json
 
-from kschedx.answers.setup import control_plane_of, set_up
+from kschedx.answers.question.setup import control_plane_of, set_up
 from kschedx.base.errors import KschedxError
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.steps import RunScript
+from kschedx.input.files.load import apply_server_defaults, read_files
+from kschedx.input.files.sources import Document
 from kschedx.model.api.json_patch import as_document, diff_documents
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.quantity import is_quantity, to_nano
-from kschedx.model.snapshot.files.load import apply_server_defaults, read_files
-from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.run import run

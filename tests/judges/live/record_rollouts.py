@@ -23,7 +23,7 @@ from typing import Any, Final
 
 import urllib3
 
-from kschedx.model.snapshot.live.kubeconfig import Kubeconfig
+from kschedx.input.live.kubeconfig import Kubeconfig
 from tests.judges.live.gated_scenarios import GATED
 from tests.judges.live.mixed_scenarios import mixed_scenario
 from tests.judges.live.random_scenarios import random_scenario, recreate_scenario

@@ -21,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Final
 
-from kschedx.answers.drain import DrainPlan, simulate_drain
+from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
 from kschedx.base.record import replace
 from kschedx.model.api.release import parse_release
 from kschedx.output.reports.drain import DrainReport

@@ -10,16 +10,16 @@ from typing import Final, NamedTuple
 from kschedx.advice.edits.drains import SetOperatorField
 from kschedx.advice.edits.edit import PodEdit
 from kschedx.advice.fix import Fix
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
+from kschedx.input.files.manifests import Manifests, read_manifests
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.ecosystem.operator_budgets import BUDGET_RULES
 from kschedx.model.ecosystem.operators import OWNER_KINDS
 from kschedx.model.ecosystem.owner_kind import REPLICAS
-from kschedx.model.snapshot.files.manifests import Manifests, read_manifests
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import RELEASE, setup
 from tests.builders import cluster as empty_cluster

@@ -11,6 +11,7 @@ from typing import Any
 
 import yaml
 
+from tests.input.repository.trees import application, as_yaml, flux_kustomization, helm_release
 from tests.judges.repositories.programs import (
     dependencies,
     first_in,
@@ -19,7 +20,6 @@ from tests.judges.repositories.programs import (
     mappings_in,
     run,
 )
-from tests.model.repository.trees import application, as_yaml, flux_kustomization, helm_release
 
 Keys = tuple[str | int, ...]
 Settings = Mapping[Keys, Any]

@@ -13,11 +13,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from kschedx.input.files.manifests import manifest_documents
+from kschedx.input.repository.builds import Name
+from kschedx.input.repository.rendering import Rendering
+from kschedx.input.repository.repository import Repository, RepositoryOptions
 from kschedx.model.api.release import Release
-from kschedx.model.repository.builds import Name
-from kschedx.model.repository.rendering import Rendering
-from kschedx.model.repository.repository import Repository, RepositoryOptions
-from kschedx.model.snapshot.files.manifests import manifest_documents
 from tests.judges.repositories.programs import (
     KUBERNETES,
     helm_template,

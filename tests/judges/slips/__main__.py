@@ -18,7 +18,7 @@ import contextlib
 import sys
 from pathlib import Path
 
-from kschedx.replay.apiserver import broken_rules
+from kschedx.replay.apiserver.validation import broken_rules
 from tests.judges.slips import compare, deployed, schema_rules
 from tests.judges.slips.cases import NAMESPACE
 from tests.judges.updates.server import api_server, minor_of

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from kschedx.model.api.release import Release
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.apply import WriteMethod
-from kschedx.replay.apiserver.named import RequestedObject, kind_of_manifest
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.objects.named import RequestedObject, kind_of_manifest
 from kschedx.replay.apiserver.server import Server
 from tests.judges.slips.cases import NAMESPACE, cases
 from tests.judges.slips.schema_rules import url_of

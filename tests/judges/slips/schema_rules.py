@@ -7,7 +7,7 @@ object are compared with those for another value.
 from collections import defaultdict
 
 from kschedx.model.api.schema import schema_of
-from kschedx.replay.apiserver.rule_table import NOT_VALIDATED
+from kschedx.replay.apiserver.validation.rule_table import NOT_VALIDATED
 from tests.judges.slips.cases import NAMESPACE, samples
 from tests.judges.updates.server import resources_of
 

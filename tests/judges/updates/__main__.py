@@ -18,7 +18,7 @@ from collections import Counter
 from pathlib import Path
 
 from kschedx.model.api.served_kinds import SERVED_KINDS_FILE
-from kschedx.replay.apiserver.update_rules import UPDATES_TABLE
+from kschedx.replay.apiserver.validation.update_rules import UPDATES_TABLE
 from tests.judges.updates import compare, record, ways_out
 from tests.judges.updates.server import api_server, minor_of, served
 
@@ -42,7 +42,7 @@ def record_release(binaries: str, emulated: str = "") -> int:
     with api_server(Path(binaries), options) as plane:
         walks = [record.Walk(kind) for kind in served(plane.api)]
     record.write(
-        _PACKAGE / "replay" / "apiserver" / UPDATES_TABLE,
+        _PACKAGE / "replay" / "apiserver" / "validation" / UPDATES_TABLE,
         minor,
         [row for walk in walks for row in record.rows_of(walk)],
     )

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from kschedx.cli.main import run
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.replay.apiserver.update_rules import ANY
+from kschedx.replay.apiserver.validation.update_rules import ANY
 from tests.findings.sets import node
 from tests.judges.live.control_plane import ControlPlane, Raw
 from tests.judges.updates.fields import Field

@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from kschedx.model.api.field_paths import Path
-from kschedx.replay.apiserver.update_rules import ANY
+from kschedx.replay.apiserver.validation.update_rules import ANY
 from tests.judges.live.control_plane import Raw
 from tests.judges.updates.server import ServedKind, read_yaml
 

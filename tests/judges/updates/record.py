@@ -10,7 +10,7 @@ from pathlib import Path as FilePath
 from typing import Any, Final, NamedTuple
 
 from kschedx.model.api.field_paths import Path
-from kschedx.replay.apiserver.update_rules import (
+from kschedx.replay.apiserver.validation.update_rules import (
     ALL,
     ANY,
     UpdateRules,

@@ -13,17 +13,17 @@ from typing import Any, Final
 
 from kschedx.advice.edits.edit import PodEdit
 from kschedx.advice.fix import Fix
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
+from kschedx.input.files.manifests import parse_manifests
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.release import Release, parse_release
 from kschedx.model.api.workloads.leaderworkerset import GROUP_KEY_LABEL, WORKER_INDEX_LABEL
-from kschedx.model.snapshot.files.manifests import parse_manifests
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.orders import Choices, explore

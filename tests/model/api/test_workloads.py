@@ -13,7 +13,7 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.strategy import RolloutLimits
-from kschedx.model.cluster.ownership import replicas_of
+from kschedx.model.cluster.workloads.ownership import replicas_of
 
 
 def made(kind: type[Any], **spec: Any) -> Any:

@@ -3,13 +3,13 @@ from typing import Any
 import pytest
 
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import (
+from kschedx.model.cluster.scheduling.accounting import (
     Accounting,
     is_extended_resource,
     is_scalar_resource,
     is_tracked_resource,
 )
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from tests.builders import pod
 
 MI = 1024 * 1024

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from kschedx.model.api.policy import PodDisruptionBudgetSpec
-from kschedx.model.cluster.budgets import budget_health
+from kschedx.model.cluster.workloads.budgets import budget_health
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.storage.claims import (
     VolumeMatcher,
     satisfies_volume_affinity,
     volume_node_affinity,

@@ -4,8 +4,8 @@ import pickle
 
 import pytest
 
-from kschedx.model.cluster.command_line import NO_COMMAND, PatchCommand, join_commands
-from kschedx.model.cluster.printed_commands import (
+from kschedx.model.cluster.wording.command_line import NO_COMMAND, PatchCommand, join_commands
+from kschedx.model.cluster.wording.printed_commands import (
     await_revision_command,
     create_command,
     kubectl,

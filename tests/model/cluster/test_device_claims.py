@@ -1,7 +1,7 @@
 """Device claims come with a pod and go with the last one."""
 
 from kschedx.model.api.devices import ResourceClaim
-from kschedx.model.cluster.device_claims import (
+from kschedx.model.cluster.scheduling.device_claims import (
     create_device_claims,
     device_claim_name,
     release_devices,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.model.cluster.revisions import TemplateFieldChange
+from kschedx.model.cluster.workloads.revisions import TemplateFieldChange
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,7 @@ from hypothesis import strategies as st
 
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.selectors import parse_label_selector
-from kschedx.model.cluster.label_index import LabelIndex, narrowest, required_label_of
+from kschedx.model.cluster.views.label_index import LabelIndex, narrowest, required_label_of
 
 KEYS = st.sampled_from(["zone", "host", "disk"])
 VALUES = st.sampled_from(["a", "b", "c"])

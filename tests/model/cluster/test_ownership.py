@@ -8,7 +8,7 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL
-from kschedx.model.cluster.ownership import owner_of, template_owner, top_controller_of
+from kschedx.model.cluster.workloads.ownership import owner_of, template_owner, top_controller_of
 from tests.builders import pod, snapshot
 
 

@@ -8,8 +8,8 @@ import pytest
 from kschedx.model.api.meta import Object
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass
-from kschedx.model.cluster.pod_creation import creation_refusals
-from kschedx.model.cluster.quotas import quota_refusals
+from kschedx.model.cluster.admission.pod_creation import creation_refusals
+from kschedx.model.cluster.admission.quotas import quota_refusals
 from kschedx.model.snapshot.admission.admit import Admission
 from tests.builders import RELEASE, pod, pod_view, snapshot
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.model.cluster.pools import pools_of
-from kschedx.model.cluster.target_pools import TargetPools
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.nodes.target_pools import TargetPools
 from tests.builders import cluster, node, pod
 
 EKS = "eks.amazonaws.com/nodegroup"

@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     Syntax,
     join_commands,
 )
-from kschedx.model.cluster.printed_commands import (
+from kschedx.model.cluster.wording.printed_commands import (
     await_revision_command,
     delete_command,
     kschedx,

@@ -4,8 +4,8 @@ import pytest
 
 from kschedx.model.api.policy import ResourceQuota, ResourceQuotaSpec
 from kschedx.model.api.quantity import format_exact, scheduler_amount
-from kschedx.model.cluster.quotas import quota_exceeded
-from kschedx.model.cluster.round_amounts import round_amounts, round_up
+from kschedx.model.cluster.admission.quotas import quota_exceeded
+from kschedx.model.cluster.wording.round_amounts import round_amounts, round_up
 
 
 @pytest.mark.parametrize(

@@ -15,10 +15,10 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner, pods_by_owner, pods_of
-from kschedx.model.cluster.pod_creation import NotCreated
-from kschedx.model.cluster.workload import workload_state
-from kschedx.model.cluster.workload_progress import why_not_replaced
+from kschedx.model.cluster.admission.pod_creation import NotCreated
+from kschedx.model.cluster.workloads.ownership import Owner, pods_by_owner, pods_of
+from kschedx.model.cluster.workloads.pod_counts import workload_state
+from kschedx.model.cluster.workloads.workload_progress import why_not_replaced
 from tests.builders import RELEASE, pod, snapshot
 from tests.findings import sets
 

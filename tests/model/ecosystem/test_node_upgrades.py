@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.answers.drain import DrainPlan
-from kschedx.answers.node_upgrades import UpgradeSettings, upgrade_plan
+from kschedx.answers.nodes.drain import DrainPlan
+from kschedx.answers.nodes.node_upgrades import UpgradeSettings, upgrade_plan
 from kschedx.cli.main import run
 from tests.builders import node, snapshot
 from tests.model.ecosystem.clouds import ZONE, Asker, full_node, running_web

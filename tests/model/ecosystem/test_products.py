@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from kschedx.model.api.convert import convert
 from kschedx.model.snapshot.custom_resources import TYPES
-from kschedx.model.snapshot.files.convert import convert
 from tests.model.ecosystem.products import CASES, items_of
 from tests.questions import ask
 

@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.base.credentials import without_credentials
-from kschedx.model.cluster.events import ReportedMessage
+from kschedx.model.cluster.status.events import ReportedMessage
 from kschedx.model.ecosystem.event_phrases import Meaning, only_phrases
 
 AMOUNTS = "requested: requests.cpu=1100m, used: requests.cpu=43950m, limited: requests.cpu=44"

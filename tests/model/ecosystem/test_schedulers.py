@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
-from tests.diagnosis.explain.cards import parts_of
+from tests.diagnosis.cards import parts_of
 from tests.model.ecosystem.clouds import Asker, full_node, pending, pod_spec
 
 GKE = "gke.io/optimize-utilization-scheduler"

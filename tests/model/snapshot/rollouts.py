@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from tests.model.snapshot.live.troubled_cluster import Raw, custom, event, item
+from tests.input.live.troubled_cluster import Raw, custom, event, item
 from tests.replay.simulate.clusters import node
 
 

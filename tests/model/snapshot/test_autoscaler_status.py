@@ -5,6 +5,7 @@ import json
 import msgspec
 import pytest
 
+from kschedx.input.redact.redact import Redaction
 from kschedx.model.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.karpenter import EC2NodeClass, NodePool
@@ -13,7 +14,6 @@ from kschedx.model.api.node import Node
 from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.config_maps import read_status, trim_to_status
 from kschedx.model.snapshot.group_members import group_members
-from kschedx.model.snapshot.redact.redact import Redaction
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import node, snapshot
 

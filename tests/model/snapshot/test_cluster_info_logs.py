@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from kschedx.input.files.load import read_files
 from kschedx.model.api.pod import Pod
-from kschedx.model.snapshot.files.load import read_files
 from tests.loading import read_text
 
 START = b"==== START logs for container app of pod default/a ====\n"

@@ -3,10 +3,10 @@
 import json
 
 from kschedx.base.record import replace
+from kschedx.input.files.load import read_files
+from kschedx.input.files.save import encode_snapshot, trim_snapshot
 from kschedx.model.api.volcano import Queue
 from kschedx.model.snapshot.custom_resources import TYPES
-from kschedx.model.snapshot.files.load import read_files
-from kschedx.model.snapshot.files.save import encode_snapshot, trim_snapshot
 
 RESOURCES = """
 apiVersion: postgresql.cnpg.io/v1

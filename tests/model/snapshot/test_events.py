@@ -8,12 +8,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kschedx.input.files.load import read_files
 from kschedx.model.api.event import Event
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.events import ReportedMessage, events_of
+from kschedx.model.cluster.status.events import ReportedMessage, events_of
 from kschedx.model.ecosystem.event_phrases import PHRASES, only_phrases, phrases_in
-from kschedx.model.snapshot.files.load import read_files
 from kschedx.model.snapshot.snapshot import Snapshot
 
 

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
+from kschedx.input.files.load import read_files
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.cluster.revisions import TEMPLATE_FACTS, TemplateFacts, template_facts
-from kschedx.model.snapshot.files.load import read_files
+from kschedx.model.cluster.workloads.revisions import TEMPLATE_FACTS, TemplateFacts, template_facts
 from tests.cli.hostile_text import BAD, CI_COMMAND
-from tests.model.snapshot.live.troubled_cluster import Raw, item
+from tests.input.live.troubled_cluster import Raw, item
 from tests.model.snapshot.rollouts import owned_rollout, stuck_rollout, template
 from tests.questions import ask
 from tests.replay.simulate.clusters import node

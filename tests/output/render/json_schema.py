@@ -20,7 +20,7 @@ from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hi
 from kschedx.advice.fix import Fix
 from kschedx.base.published import SHORTENED, published
 from kschedx.base.record import Record
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
 from kschedx.output.render.fix_json import FixJson

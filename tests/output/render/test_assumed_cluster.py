@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 import jsonschema
 import pytest
 
-from kschedx.model.snapshot.files.yaml_values import documents
+from kschedx.model.snapshot.yaml_values import documents
 from tests.advice.cards import output_of
 from tests.output.render.schemas import COMMANDS, SCHEMAS
 from tests.replay.simulate.clusters import deployment, node, pod

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.output.render.text.page import Style
 from kschedx.output.render.text.why import render_why
 from tests.builders import node, pod, setup, snapshot

@@ -4,8 +4,8 @@ from collections.abc import Callable
 
 import pytest
 
-from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.answers.node_upgrades import UpgradeSettings, upgrade_plan
+from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
+from kschedx.answers.nodes.node_upgrades import UpgradeSettings, upgrade_plan
 from kschedx.output.render.json import render_json
 from kschedx.output.render.text.drain import render_drain
 from kschedx.output.render.text.page import Style

@@ -16,9 +16,8 @@ from typing import Final
 
 import pytest
 
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.cli.main import run
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.render.html.card import render_rows
 from kschedx.output.render.html.lanes import (
     LanePeriod,
@@ -28,6 +27,7 @@ from kschedx.output.render.html.lanes import (
 )
 from kschedx.output.render.html.markup import Markup, concatenate, tag
 from kschedx.output.render.html.report import render_html
+from kschedx.rows.row import Label, Row
 from tests.builders import node, pod, setup, snapshot
 from tests.replay.simulate import clusters
 

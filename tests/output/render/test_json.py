@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from kschedx.answers.verify import verify
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.verify import verify
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.base.published import Facts, Hidden, NodeNames, published
 from kschedx.base.record import Record
 from kschedx.model.api.release import Release

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.field_paths import with_field
+from kschedx.rows.row import Label
 from tests.case_files import FIXTURES, GOLDENS
 from tests.changes.detection import mistakes
 from tests.form import form_faults, too_wide
@@ -137,4 +137,4 @@ def test_golden_screens_show_every_label():
     unseen = [label for label in Label if not re.search(rf"(?m)^ +{label}  +\S", text)]
     assert unseen == [
         Label.VALUES
-    ]  # it takes helm, so tests/model/repository/test_helm_values.py has it
+    ]  # it takes helm, so tests/input/repository/test_helm_values.py has it

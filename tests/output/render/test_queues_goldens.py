@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.pod_groups import why_group_or_queue
-from kschedx.answers.queues import queues
-from kschedx.answers.setup import set_up
-from kschedx.answers.why import WhyQuestion
+from kschedx.answers.pending.pod_groups import why_group_or_queue
+from kschedx.answers.pending.queues import queues
+from kschedx.answers.pending.why import WhyQuestion
+from kschedx.answers.question.setup import set_up
 from kschedx.model.api.core import ConfigMap
 from kschedx.output.render.json import render_json
 from kschedx.output.render.text.page import Style

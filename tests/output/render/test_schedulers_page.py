@@ -6,14 +6,14 @@ To write it anew: `python -m tests.output.render.test_schedulers_page`.
 from pathlib import Path
 from typing import Final
 
-from kschedx.answers.setup import set_up
+from kschedx.answers.question.setup import set_up
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
 from kschedx.changes.scenarios.rollout.report import RolloutRun
 from kschedx.model.api.release import NEWEST_MINOR
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.cluster.clock import format_time
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.replay.engine.queue import Seconds
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from kschedx.replay.schedulers.factory import ENGINES, release_of

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.preempt import PreemptQuestion, preempt
-from kschedx.answers.score import score
-from kschedx.answers.setup import Setup, set_up
+from kschedx.answers.pending.score import score
+from kschedx.answers.preemption.preempt import PreemptQuestion, preempt
+from kschedx.answers.question.setup import Setup, set_up
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.json import render_json
 from kschedx.output.render.text.page import Style

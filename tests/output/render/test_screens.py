@@ -13,8 +13,8 @@ from rich.console import Console
 from rich.terminal_theme import SVG_EXPORT_THEME, TerminalTheme
 from rich.text import Text
 
-from kschedx.answers.setup import set_up
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.answers.question.setup import set_up
 from kschedx.output.render.text.page import Style
 from kschedx.output.render.text.why import render_why
 from kschedx.replay.schedulers.choice import SchedulerChoice

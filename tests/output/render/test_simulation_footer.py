@@ -4,10 +4,10 @@ from functools import cache
 
 import pytest
 
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, Search
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.replay.simulate.controllers.facts import Basis
 from tests.replay.simulate.clusters import (

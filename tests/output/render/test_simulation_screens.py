@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
-from kschedx.answers.upgrade_list import simulate_all
+from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
+from kschedx.answers.rollouts.upgrade import UpgradeOptions, simulate_upgrade
+from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.output.render.json import report_to_dict
 from kschedx.output.render.text.drain import render_drain
 from kschedx.output.render.text.page import Style

@@ -11,12 +11,12 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.setup import set_up
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.answers.question.setup import set_up
 from kschedx.base.errors import KschedxError
-from kschedx.model.snapshot.files.sources import example_names
-from kschedx.model.snapshot.files.yaml_values import parse_fragment
+from kschedx.input.files.sources import example_names
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.yaml_values import parse_fragment
 from kschedx.output.render.json import render_json
 from kschedx.output.render.text.fixes import render_fix
 from kschedx.output.render.text.page import Style

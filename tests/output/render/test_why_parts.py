@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.base.record import replace
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.release import Release

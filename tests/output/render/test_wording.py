@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.diagnosis.explain.diagnoses.neighbours.scope import describe_selected_labels
+from kschedx.diagnosis.diagnoses.neighbours.scope import describe_selected_labels
 from kschedx.model.api.selectors import DOES_NOT_EXIST, EVERYTHING, EXISTS, Requirement, Selector
 from tests.questions import QUESTIONS, ask
 from tests.screens import Screen

@@ -3,9 +3,9 @@
 import json
 from typing import Any
 
-from kschedx.model.snapshot.files.builder import SnapshotBuilder
-from kschedx.model.snapshot.files.decode import read_document
-from kschedx.model.snapshot.files.sources import Document
+from kschedx.input.files.builder import SnapshotBuilder
+from kschedx.input.files.decode import read_document
+from kschedx.input.files.sources import Document
 from kschedx.model.snapshot.snapshot import Snapshot
 
 

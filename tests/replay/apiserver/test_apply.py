@@ -12,15 +12,15 @@ import msgspec
 import pytest
 
 from kschedx.base.record import replace
+from kschedx.input.files.load import apply_server_defaults
 from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION
 from kschedx.model.snapshot.admission.unread_fields import ADDED_TEMPLATE_ANNOTATIONS
-from kschedx.model.snapshot.files.load import apply_server_defaults
-from kschedx.replay.apiserver.apply import WriteMethod
-from kschedx.replay.apiserver.merge import merge_manifest
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.merging.merge import merge_manifest
+from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.server import Server
 from tests.replay.apiserver.single_objects import only, snapshot_of
 

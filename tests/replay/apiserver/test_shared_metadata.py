@@ -5,8 +5,8 @@ import pytest
 from kschedx.base.record import replace
 from kschedx.model.api.release import Release
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD, HELM, KUBECTL
-from kschedx.replay.apiserver.apply import WriteMethod
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.server import Server
 from tests.replay.apiserver.single_objects import only, snapshot_of
 

@@ -6,9 +6,9 @@ import pytest
 import yaml
 
 from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR
-from kschedx.replay.apiserver.broken_rules import broken_rules
-from kschedx.replay.apiserver.fields import SchemaCheck
-from kschedx.replay.apiserver.rule_table import METADATA_RULES, RULES
+from kschedx.replay.apiserver.validation.broken_rules import broken_rules
+from kschedx.replay.apiserver.validation.fields import SchemaCheck
+from kschedx.replay.apiserver.validation.rule_table import METADATA_RULES, RULES
 from kschedx.replay.apiserver.write import schema_in
 from tests.case_files import FIXTURES
 from tests.judges.slips import compare, deployed

@@ -8,11 +8,11 @@ import pytest
 
 from kschedx.advice.edits.cloud_pools import cloud_command
 from kschedx.cli.main import run
-from kschedx.model.snapshot.live.access import ClusterAccess
-from kschedx.model.snapshot.live.cloud_names import cloud_names
-from kschedx.model.snapshot.live.kubeconfig import ClusterEntry, Kubeconfig, Overrides
+from kschedx.input.live.access import ClusterAccess
+from kschedx.input.live.cloud_names import cloud_names
+from kschedx.input.live.kubeconfig import ClusterEntry, Kubeconfig, Overrides
 from tests.command_lines import command_line
-from tests.model.snapshot.live.listing_server import ListingServer
+from tests.input.live.listing_server import ListingServer
 from tests.replay.autoscalers.cloud_clusters import (
     EKS,
     NOW,

@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.autoscaling.report import ScaleUpReport
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.event import Event

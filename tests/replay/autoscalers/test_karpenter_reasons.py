@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.diagnosis.explain.autoscaling.reasons import _WORDS, describe_reason
+from kschedx.diagnosis.autoscaling.reasons import _WORDS, describe_reason
 from kschedx.replay.autoscalers.karpenter.compatibility import find_clashes
 from kschedx.replay.autoscalers.karpenter.reasons import _labels
 from kschedx.replay.autoscalers.karpenter.requirements import (
@@ -12,7 +12,7 @@ from kschedx.replay.autoscalers.karpenter.requirements import (
     exact_requirement,
 )
 from kschedx.replay.autoscalers.reasons import Why
-from tests.diagnosis.explain.cards import parts_of
+from tests.diagnosis.cards import parts_of
 from tests.questions import QUESTIONS, ask
 
 OFFERED = {

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kschedx.cli.main import run
-from tests.diagnosis.explain.cards import parts_of
+from tests.diagnosis.cards import parts_of
 from tests.replay.autoscalers.node_group_cases import CASES, CLUSTERS
 
 

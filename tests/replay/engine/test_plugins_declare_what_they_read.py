@@ -5,14 +5,14 @@ from typing import Any, ClassVar
 
 import pytest
 
-from kschedx.answers.setup import Setup, set_up
-from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.answers.question.setup import Setup, set_up
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.revisions import with_restart_annotation
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.replay.engine.plugin import FilterPlugin, Prepared

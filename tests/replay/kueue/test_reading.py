@@ -6,12 +6,12 @@ import sys
 
 import pytest
 
+from kschedx.input.live.client import HttpResponse
+from kschedx.input.live.read import read_cluster
 from kschedx.model.api.kueue import ClusterQueue
 from kschedx.model.snapshot.kueue_settings import KUEUE_FILE, parse_settings, trim_to_kueue_settings
-from kschedx.model.snapshot.live.client import HttpResponse
-from kschedx.model.snapshot.live.read import read_cluster
+from tests.input.live.scripted_server import Server, groups, page
 from tests.loading import read_text
-from tests.model.snapshot.live.scripted_server import Server, groups, page
 from tests.replay.kueue.objects import Json, kueue, settings
 
 NEW: Json = {

@@ -9,9 +9,9 @@ from typing import Any
 import msgspec
 from hypothesis import strategies as st
 
-from kschedx.answers.setup import Setup
-from kschedx.answers.upgrade import UpgradeOptions
-from kschedx.answers.upgrade_target import find_workload
+from kschedx.answers.question.setup import Setup
+from kschedx.answers.rollouts.upgrade import UpgradeOptions
+from kschedx.answers.rollouts.upgrade_target import find_workload
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
@@ -19,7 +19,7 @@ from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
 from kschedx.model.api.release import parse_release
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.orders import Choices

@@ -13,8 +13,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from kschedx.answers.requested_change import RequestedChange
-from kschedx.answers.upgrade_target import simulate_change
+from kschedx.answers.rollouts.requested_change import RequestedChange
+from kschedx.answers.rollouts.upgrade_target import simulate_change
 from kschedx.cli.main import run as run_command
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.replay.simulate.clusters import Raw, choice, options, pod, stateful_set

@@ -1,8 +1,8 @@
 """A StatefulSet that fills two nodes, a pod that wants its room, and the report on its restart."""
 
 from kschedx.advice.fix import Fix
-from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import RolloutReport
 from tests.replay.simulate.clusters import choice, node, options, pod, stateful_set, workload

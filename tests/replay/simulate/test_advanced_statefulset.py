@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.changes.scenarios.rollout.change import with_requests
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from tests.replay.simulate.clusters import (
     cluster,
     drained,

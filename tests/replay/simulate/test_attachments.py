@@ -4,12 +4,12 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.answers.upgrade_list import simulate_all
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.replay.simulate.clusters import (
     Raw,

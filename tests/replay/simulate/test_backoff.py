@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.backoff import BlockedControllers
 
 WEB = Owner("ReplicaSet", "default", "web")

@@ -5,14 +5,14 @@ The answer tests that by holding pods back. This law takes them out of the snaps
 
 import pytest
 
-from kschedx.answers.setup import set_up
-from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
+from kschedx.answers.question.setup import set_up
+from kschedx.answers.rollouts.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.change import default_change, rollables
+from kschedx.input.files.load import apply_server_defaults
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.names import top_workload
-from kschedx.model.cluster.ownership import owner_of
-from kschedx.model.snapshot.files.load import apply_server_defaults
+from kschedx.model.cluster.wording.names import top_workload
+from kschedx.model.cluster.workloads.ownership import owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import key_of
 from tests.case_files import FIXTURES, UPGRADE_CASES

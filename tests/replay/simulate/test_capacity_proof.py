@@ -2,11 +2,11 @@
 
 from hypothesis import assume, given
 
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.laws import conditional_law

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.description import displaced_pods
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.experiment import CertainCompletion
 from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from tests.builders import control_plane

@@ -13,7 +13,7 @@ import re
 
 import pytest
 
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_image, with_replicas, with_requests
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.kruise import REPLACES_EARLY_LABEL

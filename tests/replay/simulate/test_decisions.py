@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release, parse_release
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.revisions import with_restart_annotation
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Preemption
 from kschedx.replay.engine.decision import Decision, node_counts_by_cause, rejecting_plugins

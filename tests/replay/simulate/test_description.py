@@ -1,10 +1,10 @@
 """The description of a simulated rollout: evictions, duration, and who holds the room."""
 
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_replicas, with_requests
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from tests.replay.simulate.clusters import (
     choice,
     cluster,

@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement, NodeReturn
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import budget_health
-from kschedx.model.cluster.ownership import replicas_of
+from kschedx.model.cluster.workloads.budgets import budget_health
+from kschedx.model.cluster.workloads.ownership import replicas_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.laws import share_of
 from tests.replay.simulate.clusters import (

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.answers.drain import DrainPlan, simulate_drain
+from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
 from kschedx.output.render.text.fixes import render_fix
 from tests.changes.detection.failing_clusters import ClusterFile, karpenter_in_zone_a
 from tests.replay.autoscalers.node_pools import node_pool

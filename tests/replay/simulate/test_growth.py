@@ -8,7 +8,7 @@ from benchmarks.clusters import platform
 from benchmarks.clusters.objects import ZONE, spread_over_zones
 from kschedx.changes.scenarios.failure import Failure
 from kschedx.model.api.release import parse_release
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.orders import Choices

@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.simulate.initial_state import InitialState
 from tests.laws import share_of
 from tests.replay.simulate.clusters import budget, cluster, deployment, node, pod, stateful_set

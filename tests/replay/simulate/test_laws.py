@@ -9,8 +9,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.json import render_json
 from kschedx.replay.simulate.rollout import SimulatedRollout

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.changes.scenarios.rollout.change import rollables, with_requests
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY

@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 from hypothesis import assume, given
 
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_requests
 from kschedx.changes.scenarios.rollout.new_pods import MAX_SIMULATED_CASES, extra_pods
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.simulate.orders import Choices

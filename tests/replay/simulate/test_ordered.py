@@ -9,10 +9,10 @@ shards, a node shutdown in progress, and a Ready pod that has not joined the clu
 
 import pytest
 
-from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.answers.upgrade_list import simulate_all
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.base.record import replace
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.ecosystem.pod_replacement import GUARDS_ANNOTATION, REPLACEMENTS, Guard
 from kschedx.replay.simulate.controllers.ordered import max_pods_to_add
 from kschedx.replay.simulate.named_pods import derive_operator_workloads

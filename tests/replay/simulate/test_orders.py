@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.base import work
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.simulate.orders import Choices, explore

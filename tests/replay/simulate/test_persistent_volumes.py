@@ -9,7 +9,7 @@ import pytest
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.simulate.scheduling import bind_claims
 from kschedx.replay.simulate.world import World
 from tests import builders

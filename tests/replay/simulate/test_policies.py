@@ -11,7 +11,7 @@ from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.world import SchedulingPolicy

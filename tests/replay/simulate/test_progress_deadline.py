@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.changes.scenarios.rollout.change import with_replicas
 from kschedx.changes.scenarios.rollout.description import describe
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.replay.simulate.controllers.controller import MissedDeadline
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from tests.replay.simulate.clusters import cluster, deployment, node, rolled, stateful_set, workload

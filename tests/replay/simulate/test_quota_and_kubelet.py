@@ -9,7 +9,7 @@ from kschedx.changes.scenarios.rollout.change import with_requests
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.quotas import next_quota_refusals
+from kschedx.model.cluster.admission.quotas import next_quota_refusals
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.simulate import kubelet
 from tests.builders import control_plane

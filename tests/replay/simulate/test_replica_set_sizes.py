@@ -15,7 +15,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.world import World
 from tests.builders import control_plane

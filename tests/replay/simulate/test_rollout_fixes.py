@@ -1,7 +1,7 @@
 """What lets a stuck rollout complete: each fix is replayed."""
 
 from kschedx.advice.edits.placement import HonorTaints
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.base.record import replace
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.text.page import Style

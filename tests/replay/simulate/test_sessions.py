@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from kschedx.answers.setup import Setup, set_up
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.question.setup import Setup, set_up
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.schedulers.volcano.configuration import parse_text
 from kschedx.replay.schedulers.volcano.scheduler import VolcanoScheduler

@@ -7,7 +7,7 @@ import pytest
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.change import with_replicas
 from kschedx.model.api.workloads.statefulset import StatefulSet, StatefulSetOrdinals
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from tests.replay.simulate.clusters import (

@@ -9,7 +9,7 @@ import pytest
 
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from tests.replay.simulate.clusters import Raw, cluster, node, pod, rolled, stateful_set, workload

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from kschedx.base.record import replace
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.experiment import Experiment
 from kschedx.replay.simulate.live_pod import LivePod
 from tests.builders import control_plane

@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.answers.requested_change import RequestedChange
-from kschedx.answers.upgrade_list import simulate_all
-from kschedx.answers.upgrade_target import simulate_change
+from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
+from kschedx.answers.rollouts.requested_change import RequestedChange
+from kschedx.answers.rollouts.upgrade_list import simulate_all
+from kschedx.answers.rollouts.upgrade_target import simulate_change
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.model.api.karpenter import READY_CONDITIONS

@@ -20,11 +20,11 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.pools import pools_of
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.dead_nodes import dead_zones
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, GKE_POOL, NODE_GROUP_LABEL
 from kschedx.model.snapshot.group_members import GroupMembers, total_maximum
 from kschedx.replay.simulate.outcome import Outcome, StopCode

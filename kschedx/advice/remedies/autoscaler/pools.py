@@ -25,12 +25,12 @@ from kschedx.advice.trials.outcomes import shared_outcomes
 from kschedx.base.caching import cached_by_identity
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.pools import pools_of
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.ecosystem.karpenter import CAPACITY_TYPE
 from kschedx.model.ecosystem.node_groups import zonal_name
 from kschedx.replay.autoscalers.autoscaler import Autoscaler

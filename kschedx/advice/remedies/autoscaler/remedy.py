@@ -26,13 +26,13 @@ from kschedx.advice.remedies.new_nodes.manual import higher_maximum_step, node_g
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.autoscaling.refusal import is_at_maximum_size
-from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.diagnoses.capacity.at_maximum import AutoscalerHeldBack
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.investigation import Investigation
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.autoscaling.refusal import is_at_maximum_size
+from kschedx.diagnosis.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.diagnoses.capacity.at_maximum import AutoscalerHeldBack
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.investigation import Investigation
 from kschedx.replay.autoscalers.scale_up import Obstacle
+from kschedx.rows.row import Label, Row
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:

@@ -16,11 +16,11 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode
 from kschedx.model.api.field_paths import Path, is_list_step, leaves_in
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_creation import SecurityRefusal
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.snapshot.files.field_path import Where
+from kschedx.model.cluster.admission.pod_creation import SecurityRefusal
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.snapshot.field_path import Where
 
 if TYPE_CHECKING:
     from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout

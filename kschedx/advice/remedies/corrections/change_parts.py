@@ -19,20 +19,20 @@ from kschedx.base.similar import likely_intended_name
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
+from kschedx.model.api.convert import WrittenScalar
 from kschedx.model.api.field_paths import Path, field_at, is_list_step, leaves_in, with_field
 from kschedx.model.api.schema import Schema, Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
-from kschedx.model.cluster.existing_names import NamingField
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.revisions import may_show
-from kschedx.model.snapshot.files.convert import WrittenScalar
-from kschedx.model.snapshot.files.yaml_values import documents
+from kschedx.model.cluster.startup.existing_names import NamingField
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.revisions import may_show
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.yaml_values import documents
 from kschedx.replay.apiserver.corrections import FieldCorrection
-from kschedx.replay.apiserver.differences import FieldChange
-from kschedx.replay.apiserver.fields import with_other_quotes
-from kschedx.replay.apiserver.named import kind_of_manifest
+from kschedx.replay.apiserver.merging.differences import FieldChange
+from kschedx.replay.apiserver.objects.named import kind_of_manifest
+from kschedx.replay.apiserver.validation.fields import with_other_quotes
 from kschedx.replay.apiserver.write import Write, schema_in
 
 _MAX_VALUE_LENGTH: Final = 60

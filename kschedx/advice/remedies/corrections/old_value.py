@@ -7,7 +7,7 @@ Deployment.
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.diagnosis.rows.row import Row
+from kschedx.rows.row import Row
 
 
 def keep_old_value(*notes: Row) -> Fix:

@@ -17,14 +17,14 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.detection.refusals.fields import refused_fields
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.validation import InvalidField
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.rows.row import Label, Row
 
 
 def refusals_with_fixes(

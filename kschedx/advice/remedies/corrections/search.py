@@ -53,11 +53,11 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import is_quantity, to_nano
 from kschedx.model.api.validation import format_path
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.existing_names import MAY_BE_REFUSED
 from kschedx.model.cluster.operated.pod_requests import raised_limits
+from kschedx.model.cluster.startup.existing_names import MAY_BE_REFUSED
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.replay.apiserver.corrections import FieldCorrection
-from kschedx.replay.apiserver.fields import with_known_keys
+from kschedx.replay.apiserver.validation.fields import with_known_keys
 
 _DOUBTS_ABOUT_NAMES: Final = (DoubtCode.REFERENCE, DoubtCode.TRAFFIC)
 """The doubts that a misspelt name can cause."""

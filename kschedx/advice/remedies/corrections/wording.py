@@ -28,18 +28,18 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
-from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.field_paths import field_at
 from kschedx.model.api.json_patch import diff_documents
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.validation import format_path
-from kschedx.model.cluster.command_line import join_commands
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.printed_commands import compact_json, kubectl
-from kschedx.model.cluster.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.wording.command_line import join_commands
+from kschedx.model.cluster.wording.printed_commands import compact_json, kubectl
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.rollout import SimulatedRollout
+from kschedx.rows.row import Label, Row, result_row
 
 _MAX_ROWS: Final = 2
 """How many rows or clauses of one kind are shown by default. The others are only counted."""

@@ -27,22 +27,21 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan, delete_objects, wit
 from kschedx.changes.deploy.manifests.simulated import ManifestApply, SimulatedApply
 from kschedx.changes.deploy.target import NEW, Target
 from kschedx.changes.detection.refusals.claim_expansion import plan_claim_expansion
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import SelectorError, parse_label_selector
 from kschedx.model.api.storage import SHARED_MODES, PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.claims import named_claims
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.storage.claims import named_claims
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
     join_commands,
 )
-from kschedx.model.cluster.ownership import replicas_of
-from kschedx.model.cluster.printed_commands import kubectl, patch_command
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.printed_commands import kubectl, patch_command
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import replicas_of
 from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.custom_resources import value_at
@@ -51,6 +50,7 @@ from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.end_state import read_outcome
 from kschedx.replay.simulate.world import World
+from kschedx.rows.row import Label, Row, not_simulated_row
 
 
 class _BeforeApply(FixContext):

@@ -22,22 +22,22 @@ from kschedx.advice.remedies.new_nodes.manual import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.diagnoses.capacity.at_maximum import (
+from kschedx.diagnosis.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.diagnoses.capacity.at_maximum import (
     OBSTACLE_STEPS,
     AutoscalerHeldBack,
     scale_up_of,
 )
-from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
+from kschedx.diagnosis.diagnoses.capacity.lacks_room import (
     shortage_of,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.model.cluster.command_line import (
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.model.cluster.status.events import events_of
+from kschedx.model.cluster.status.needs import GIVE_UP_SECONDS
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.events import events_of
-from kschedx.model.cluster.needs import GIVE_UP_SECONDS
-from kschedx.model.cluster.printed_commands import describe_command, kubectl
+from kschedx.model.cluster.wording.printed_commands import describe_command, kubectl
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.replay.autoscalers.reasons import Why

@@ -27,36 +27,36 @@ from kschedx.advice.remedies.new_nodes.manual import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names
-from kschedx.diagnosis.explain.diagnoses.capacity.at_maximum import (
+from kschedx.diagnosis.diagnoses.capacity.at_maximum import (
     NoPodSlot,
     slot_holders,
 )
-from kschedx.diagnosis.explain.diagnoses.capacity.full import (
+from kschedx.diagnosis.diagnoses.capacity.full import (
     NodesFull,
     PreemptionRefused,
     ResourceUsedUp,
     limit_range_filling_node,
 )
-from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
+from kschedx.diagnosis.diagnoses.capacity.lacks_room import (
     shortage_of,
 )
-from kschedx.diagnosis.explain.diagnoses.waiting import (
+from kschedx.diagnosis.diagnoses.waiting import (
     TerminationStuck,
     WaitsForTermination,
     node_is_down,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting, job_in_the_way
-from kschedx.diagnosis.explain.resources.shortage import Shortage
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.outlook import is_worth_waiting, job_in_the_way
+from kschedx.diagnosis.resources.shortage import Shortage
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact, scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.placement import HOSTNAME
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.round_amounts import round_amounts, round_up
-from kschedx.model.cluster.use import ContainerUse, have_metrics_failed
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.wording.round_amounts import round_amounts, round_up
+from kschedx.model.cluster.workloads.ownership import workload_kind
+from kschedx.model.cluster.workloads.use import ContainerUse, have_metrics_failed
+from kschedx.rows.row import Label, Row
 
 _MAX_HOLDERS: Final = 10
 """If more workloads than this hold a resource, a list of their names would not help."""

@@ -20,28 +20,28 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.recreation import is_new_object_refused
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, inflect
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
-from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
-from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
-from kschedx.diagnosis.explain.leads.actors import Actor
-from kschedx.diagnosis.explain.leads.certainty import Certainty
-from kschedx.diagnosis.explain.reported.recorded import quoted_reason
-from kschedx.diagnosis.explain.situation import Situation
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.if_pods_leave import PreemptionVerdict
+from kschedx.diagnosis.forecasts.outlook import is_worth_waiting
+from kschedx.diagnosis.forecasts.preemption_rows import name_pods
+from kschedx.diagnosis.leads.actors import Actor
+from kschedx.diagnosis.leads.certainty import Certainty
+from kschedx.diagnosis.reported.recorded import quoted_reason
+from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.status.events import latest_event
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.events import latest_event
-from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.printed_commands import (
+from kschedx.model.cluster.wording.printed_commands import (
     delete_command,
     describe_command,
     kubectl,
     log_command,
 )
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.ownership import workload_kind
+from kschedx.rows.row import Label, Row
 
 ASK_PROVIDER: Final = Row(Label.ASK, "the provider, on a managed cluster")
 

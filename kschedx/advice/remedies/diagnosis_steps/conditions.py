@@ -20,15 +20,15 @@ from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node, has_p
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
 from kschedx.advice.remedies.diagnosis_steps.unknown_fields import is_provable_edit
 from kschedx.advice.remedies.new_nodes.models import is_in_dead_zone
-from kschedx.diagnosis.explain.leads.actors import TEMPORARY_TAINT_WORDS
-from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
+from kschedx.diagnosis.leads.actors import TEMPORARY_TAINT_WORDS
+from kschedx.diagnosis.rejections.funnel import FunnelStage
 from kschedx.model.api.optional import KUEUE_WORKLOAD
-from kschedx.model.cluster.needs import NeedKind
-from kschedx.model.cluster.node_kinds import is_one_computer
+from kschedx.model.cluster.nodes.node_kinds import is_one_computer
+from kschedx.model.cluster.status.needs import NeedKind
 from kschedx.model.ecosystem.service_pods import service_of
 
 if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
-    from kschedx.diagnosis.explain.investigation import Investigation
+    from kschedx.diagnosis.investigation import Investigation
 
 
 def _for_waiting_pod(
@@ -131,7 +131,7 @@ def changes_kueue_selector(candidate: Fix, problem: Problem) -> bool:
         return False
     if not problem.cluster.snapshot.all(KUEUE_WORKLOAD.if_loaded):
         return False
-    from kschedx.diagnosis.explain.kueue.owners import QueuedJobIndex
+    from kschedx.diagnosis.kueue.owners import QueuedJobIndex
 
     return not keys.isdisjoint(QueuedJobIndex(problem.cluster.snapshot).flavor_labels(problem.pod))
 

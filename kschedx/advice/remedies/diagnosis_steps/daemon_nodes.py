@@ -19,14 +19,14 @@ from kschedx.advice.remedies.reach_daemon_nodes import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, noun_and_names
-from kschedx.diagnosis.explain.diagnoses.workloads.states import SelectsNoNode, subject_of
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.diagnoses.workloads.states import SelectsNoNode, subject_of
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.workloads.workload import Templated, Workload
-from kschedx.model.cluster.command_line import join_commands
-from kschedx.model.cluster.daemon_pods import DaemonNodeFilter
-from kschedx.model.cluster.names import object_name
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.nodes.daemon_pods import DaemonNodeFilter
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.wording.command_line import join_commands
+from kschedx.model.cluster.wording.names import object_name
+from kschedx.rows.row import Label, Row
 
 
 def selects_no_node_steps(diagnosis: SelectsNoNode, evidence: Evidence) -> Iterator[ManualStep]:

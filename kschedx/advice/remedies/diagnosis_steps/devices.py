@@ -24,7 +24,7 @@ from kschedx.advice.remedies.diagnosis_steps.own_spec import spec_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.similar import closest_names
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.explain.diagnoses.devices.claims import (
+from kschedx.diagnosis.diagnoses.devices.claims import (
     DRIVER_CAUSE_CODES,
     DeviceClaimFull,
     DeviceClaimNotCreated,
@@ -32,16 +32,15 @@ from kschedx.diagnosis.explain.diagnoses.devices.claims import (
     DeviceClassMissing,
     DevicesOutOfReach,
 )
-from kschedx.diagnosis.explain.diagnoses.devices.shortage import (
+from kschedx.diagnosis.diagnoses.devices.shortage import (
     DeviceShortage,
     NoDevicesPublished,
     UnsuitableDevices,
     device_shortage,
     main_obstacle,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.replay.engine.causes import devices
 from kschedx.replay.engine.causes.device_findings import (
     CapacityShort,
@@ -53,6 +52,7 @@ from kschedx.replay.engine.causes.device_findings import (
     Tainted,
     TakenByThisPod,
 )
+from kschedx.rows.row import Label, Row
 
 # The fixes for a device claim that is missing, invalid or not usable for the pod.
 

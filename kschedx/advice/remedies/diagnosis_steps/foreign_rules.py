@@ -20,24 +20,24 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.remedies.diagnosis_steps.common_steps import recreate_step
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.diagnosis.explain.diagnoses.foreign_rules import (
+from kschedx.diagnosis.diagnoses.foreign_rules import (
     ForeignRule,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import (
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.model.cluster.nodes.node_kinds import is_openshift
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     join_commands,
 )
-from kschedx.model.cluster.node_kinds import is_openshift
-from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import controller_chain, rollable_owner
-from kschedx.model.cluster.printed_commands import delete_command, kubectl
+from kschedx.model.cluster.wording.printed_commands import delete_command, kubectl
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.ownership import controller_chain, rollable_owner
 from kschedx.model.ecosystem.node_selectors import (
     OPENSHIFT_DEFAULT,
     OPENSHIFT_SCHEDULER,
     OPENSHIFT_SELECTOR,
 )
+from kschedx.rows.row import Label, Row
 
 
 def foreign_rule_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep | None:

@@ -37,7 +37,7 @@ from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_o
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
-from kschedx.diagnosis.explain.diagnoses.kubelet.containers import (
+from kschedx.diagnosis.diagnoses.kubelet.containers import (
     WINDOWS,
     ContainerNotCreated,
     ImageNotPulled,
@@ -48,40 +48,39 @@ from kschedx.diagnosis.explain.diagnoses.kubelet.containers import (
     missing_pull_secret,
     selects_node_label,
 )
-from kschedx.diagnosis.explain.diagnoses.kubelet.no_error import (
+from kschedx.diagnosis.diagnoses.kubelet.no_error import (
     KubeletSilent,
     NotStarted,
     OwnNodeDown,
     comes_from_manifest,
     why_kubelet_missed_pod,
 )
-from kschedx.diagnosis.explain.diagnoses.kubelet.not_pending import (
+from kschedx.diagnosis.diagnoses.kubelet.not_pending import (
     REASONS_SCHEDULER_CHECKS,
     BeingDeleted,
     HasANode,
     RejectedByKubelet,
 )
-from kschedx.diagnosis.explain.diagnoses.kubelet.placed import progress_of, symptom_of
-from kschedx.diagnosis.explain.diagnoses.kubelet.sandbox import (
+from kschedx.diagnosis.diagnoses.kubelet.placed import progress_of, symptom_of
+from kschedx.diagnosis.diagnoses.kubelet.sandbox import (
     NoIpAddress,
     SandboxNotCreated,
     VolumeNotMounted,
     failed_plugin,
     may_be_pod_of_failed_plugin,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY, scheduler_amount
-from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.events import ReportedMessage, latest_event
-from kschedx.model.cluster.health import fault_of
-from kschedx.model.cluster.needs import RETRY_SECONDS
-from kschedx.model.cluster.node_kinds import is_one_computer
-from kschedx.model.cluster.ownership import is_one_per_node, pods_in_namespace
-from kschedx.model.cluster.printed_commands import kubectl, log_command
-from kschedx.model.cluster.start_progress import RepeatedClaim
+from kschedx.model.cluster.nodes.node_kinds import is_one_computer
+from kschedx.model.cluster.startup.start_progress import RepeatedClaim
+from kschedx.model.cluster.status.events import ReportedMessage, latest_event
+from kschedx.model.cluster.status.health import fault_of
+from kschedx.model.cluster.status.needs import RETRY_SECONDS
+from kschedx.model.cluster.storage.claims import claim_name
+from kschedx.model.cluster.wording.printed_commands import kubectl, log_command
+from kschedx.model.cluster.workloads.ownership import is_one_per_node, pods_in_namespace
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.kubelet import TINY_MEMORY_LIMIT, likely_intended_memory
 from kschedx.model.ecosystem.start_failures import (
@@ -93,6 +92,7 @@ from kschedx.model.ecosystem.start_failures import (
     SpecCorrection,
 )
 from kschedx.model.snapshot.admission.requirements import requirements_of
+from kschedx.rows.row import Label, Row
 
 # The results that several steps promise.
 SANDBOX_CREATED: Final = "the kubelet creates the sandbox at its next try"

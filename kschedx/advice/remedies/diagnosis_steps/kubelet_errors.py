@@ -19,14 +19,13 @@ from kschedx.advice.remedies.diagnosis_steps.own_spec import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.diagnoses.kubelet.placed import symptom_of
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.claims import bound_volumes
-from kschedx.model.cluster.command_line import (
+from kschedx.diagnosis.diagnoses.kubelet.placed import symptom_of
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.model.cluster.storage.claims import bound_volumes
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.model.ecosystem.start_failures import (
     POD_SPEC_ERRORS,
     Advice,
@@ -34,6 +33,7 @@ from kschedx.model.ecosystem.start_failures import (
     CheckKind,
     SpecCorrection,
 )
+from kschedx.rows.row import Label, Row
 
 
 def step_for_error(

@@ -32,22 +32,22 @@ from kschedx.advice.remedies.lower_request import is_earlier_request_too_low
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
-from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
+from kschedx.diagnosis.diagnoses.capacity.lacks_room import (
     shortage_of,
 )
-from kschedx.diagnosis.explain.diagnoses.capacity.large_request import (
+from kschedx.diagnosis.diagnoses.capacity.large_request import (
     MeantRequest,
     PodTooLarge,
     RequestRaised,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.resources.requests import Source
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.resources.requests import Source
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, PODS, format_exact, scheduler_amount
 from kschedx.model.api.vertical_autoscaler import has_startup_boost
-from kschedx.model.cluster.operators import init_containers_following, operator_of_pod
+from kschedx.model.cluster.workloads.operators import init_containers_following, operator_of_pod
 from kschedx.model.ecosystem.injectors import amount_annotation
+from kschedx.rows.row import Label, Row
 
 
 def _lower_request(meant: MeantRequest, evidence: Evidence) -> LowerRequest:

@@ -19,21 +19,21 @@ from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
+from kschedx.diagnosis.diagnoses.capacity.lacks_room import (
     shortage_of,
 )
-from kschedx.diagnosis.explain.diagnoses.capacity.not_offered import (
+from kschedx.diagnosis.diagnoses.capacity.not_offered import (
     HUGE_PAGES,
     DevicesUnhealthy,
     ResourceMissing,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
-from kschedx.diagnosis.explain.leads.actors import ActorState
-from kschedx.diagnosis.explain.resources.rows import KUBELET_RESOURCES
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.outlook import is_worth_waiting
+from kschedx.diagnosis.leads.actors import ActorState
+from kschedx.diagnosis.resources.rows import KUBELET_RESOURCES
 from kschedx.model.api.optional import RESOURCE_SLICE
-from kschedx.model.cluster.printed_commands import kubectl, log_command
+from kschedx.model.cluster.wording.printed_commands import kubectl, log_command
+from kschedx.rows.row import Label, Row
 
 
 def devices_unhealthy_steps(

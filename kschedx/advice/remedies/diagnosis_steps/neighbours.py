@@ -32,7 +32,7 @@ from kschedx.advice.remedies.new_nodes.manual import more_addresses_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, noun_and_names
-from kschedx.diagnosis.explain.diagnoses.neighbours.affinity import (
+from kschedx.diagnosis.diagnoses.neighbours.affinity import (
     NoPartner,
     PartnerMisplaced,
     PartnerPending,
@@ -41,13 +41,13 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.affinity import (
     partner_in_other_namespace,
     placed_partners,
 )
-from kschedx.diagnosis.explain.diagnoses.neighbours.anti_affinity import (
+from kschedx.diagnosis.diagnoses.neighbours.anti_affinity import (
     HostPortInUse,
     KeptApart,
     MoreReplicasThanDomains,
     Repelled,
 )
-from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
+from kschedx.diagnosis.diagnoses.neighbours.scope import (
     distinct_workloads,
     is_sibling,
     look_up_pods,
@@ -55,22 +55,21 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
     term_selects_pod,
     topology_noun,
 )
-from kschedx.diagnosis.explain.diagnoses.neighbours.spread import (
+from kschedx.diagnosis.diagnoses.neighbours.spread import (
     TooFewDomains,
     TopologyLabelMissing,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
-from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.preemption_rows import name_pods
+from kschedx.diagnosis.rejections.funnel import FunnelStage
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.node_kinds import is_one_computer
-from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import is_one_per_node, pods_of, rollable_owner
-from kschedx.model.cluster.placement import HOSTNAME
-from kschedx.model.cluster.printed_commands import kschedx, kubectl
-from kschedx.model.cluster.programs import long_running_programs
-from kschedx.model.cluster.workload_progress import active_pods
+from kschedx.model.cluster.nodes.node_kinds import is_one_computer
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
+from kschedx.model.cluster.status.programs import long_running_programs
+from kschedx.model.cluster.wording.printed_commands import kschedx, kubectl
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.ownership import is_one_per_node, pods_of, rollable_owner
+from kschedx.model.cluster.workloads.workload_progress import active_pods
 from kschedx.model.ecosystem.service_pods import (
     BUNDLED_SERVICES,
     K3S_SETTINGS,
@@ -78,6 +77,7 @@ from kschedx.model.ecosystem.service_pods import (
     service_of,
 )
 from kschedx.replay.engine.causes.room import HostPortTaken
+from kschedx.rows.row import Label, Row
 
 # The fixes for a pod that must run next to other pods.
 

@@ -20,32 +20,32 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.diagnoses.nodes.unavailable import (
+from kschedx.diagnosis.diagnoses.nodes.unavailable import (
     DrainHeldUp,
     LeavingNodes,
     NoNetworkPlugin,
     StartupTaint,
     UnhealthyNodes,
 )
-from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
-from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.diagnoses.waiting import RolloutStuck
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.preemption_rows import name_pods
+from kschedx.diagnosis.leads.actors import Actor, ActorState
 from kschedx.model.api.node import Taint
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.nodes.node_kinds import is_control_plane, is_made_by_provider
+from kschedx.model.cluster.status.needs import NeedKind
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.needs import NeedKind
-from kschedx.model.cluster.node_kinds import is_control_plane, is_made_by_provider
-from kschedx.model.cluster.printed_commands import kschedx, kubectl
+from kschedx.model.cluster.wording.printed_commands import kschedx, kubectl
 from kschedx.model.ecosystem.actors import known_actor
 from kschedx.model.ecosystem.scheduler_advice import INSTALL_NETWORK
 from kschedx.model.ecosystem.taints import (
     NOT_READY,
     TROUBLES,
 )
+from kschedx.rows.row import Label, Row
 
 
 class DrainHeldUpProposer(Proposer):

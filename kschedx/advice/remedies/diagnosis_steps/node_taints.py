@@ -23,7 +23,7 @@ from kschedx.advice.remedies.diagnosis_steps.own_spec import (
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.new_nodes.manual import with_fargate_profile, with_first_node_group
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.diagnosis.explain.diagnoses.nodes.taints import (
+from kschedx.diagnosis.diagnoses.nodes.taints import (
     AllTainted,
     ControlPlaneOnly,
     FargateOnly,
@@ -32,18 +32,18 @@ from kschedx.diagnosis.explain.diagnoses.nodes.taints import (
     find_toleration_mismatch,
     opts_out_of_fargate,
 )
-from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import unsupported_by_fargate
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.meant_values import MeantTaint, MeantValue
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.ownership import is_custom_workload, rollable_owner
-from kschedx.model.cluster.printed_commands import compact_json, kubectl
+from kschedx.diagnosis.diagnoses.scheduler.other_schedulers import unsupported_by_fargate
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.meant_values import MeantTaint, MeantValue
+from kschedx.model.cluster.wording.printed_commands import compact_json, kubectl
+from kschedx.model.cluster.workloads.ownership import is_custom_workload, rollable_owner
 from kschedx.model.ecosystem.node_selectors import OPENSHIFT_MACHINES, OPENSHIFT_SCHEDULER
 from kschedx.model.ecosystem.taints import (
     CONTROL_PLANE,
     FARGATE_OPT_OUT,
     purpose_of,
 )
+from kschedx.rows.row import Label, Row
 
 
 def _typo_corrections(evidence: Evidence) -> Iterator[Edits]:

@@ -38,12 +38,12 @@ from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.similar import typos_and_variants
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.explain.diagnoses.nodes.changed_rules import (
+from kschedx.diagnosis.diagnoses.nodes.changed_rules import (
     AddedNodeRule,
     OutdatedNodeRule,
     OutdatedRevision,
 )
-from kschedx.diagnosis.explain.diagnoses.nodes.labels import (
+from kschedx.diagnosis.diagnoses.nodes.labels import (
     InvalidComparison,
     LabelCorrection,
     NamedNodeMissing,
@@ -53,26 +53,26 @@ from kschedx.diagnosis.explain.diagnoses.nodes.labels import (
     required_expressions,
     unmet_requirements,
 )
-from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import label_values
-from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import needed_resources
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.diagnoses.nodes.near_labels import label_values
+from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import needed_resources
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.node import NO_SCHEDULE, Taint
 from kschedx.model.api.pod_fields import RuleKind
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.operated.pod_sets import REQUIRED
-from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.placement import REGION, ZONE
-from kschedx.model.cluster.printed_commands import delete_command, kubectl
+from kschedx.model.cluster.scheduling.placement import REGION, ZONE
+from kschedx.model.cluster.wording.names import topology_word
+from kschedx.model.cluster.wording.printed_commands import delete_command, kubectl
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.ecosystem.node_groups import POOL_KEY
 from kschedx.model.ecosystem.node_kinds import POOL_LABELS
 from kschedx.model.ecosystem.taints import (
     CONTROL_PLANE,
 )
 from kschedx.replay.engine.causes.placement import FailedRequirement
+from kschedx.rows.row import Label, Row
 
 # The fixes for a pod that requires labels or nodes which the cluster lacks.
 

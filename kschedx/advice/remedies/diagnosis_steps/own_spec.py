@@ -18,19 +18,19 @@ from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, object_diff
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod, ResourceRequirements
 from kschedx.model.api.quantity import MEMORY, format_exact, scheduler_amount
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.operators import find_object, operator_of_pod
-from kschedx.model.cluster.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.workloads.operators import find_object, operator_of_pod
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
 from kschedx.model.snapshot.unknown_fields import UNNAMED
+from kschedx.rows.row import Label, Row
 
 
 def _pod_spec_path(kind: str) -> str:

@@ -36,35 +36,35 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import capitalized
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.leads.actors import Actor
-from kschedx.diagnosis.explain.leads.blame import CIRCLE, actor_title, misspelt_taint
-from kschedx.diagnosis.explain.leads.certainty import Certainty
-from kschedx.diagnosis.explain.leads.lead import Lead, LeadFacts, TracedDiagnosis
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.leads.actors import Actor
+from kschedx.diagnosis.leads.blame import CIRCLE, actor_title, misspelt_taint
+from kschedx.diagnosis.leads.certainty import Certainty
+from kschedx.diagnosis.leads.lead import Lead, LeadFacts, TracedDiagnosis
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.command_line import (
-    CommandLine,
-)
-from kschedx.model.cluster.daemon_pods import why_excluded
-from kschedx.model.cluster.health import (
+from kschedx.model.cluster.nodes.daemon_pods import why_excluded
+from kschedx.model.cluster.status.health import (
     LOST_SANDBOX,
     OUT_OF_MEMORY,
     fault_of,
 )
-from kschedx.model.cluster.names import object_name
-from kschedx.model.cluster.needs import Need, NeedKind
-from kschedx.model.cluster.printed_commands import (
+from kschedx.model.cluster.status.needs import Need, NeedKind
+from kschedx.model.cluster.status.programs import Program
+from kschedx.model.cluster.wording.command_line import (
+    CommandLine,
+)
+from kschedx.model.cluster.wording.names import object_name
+from kschedx.model.cluster.wording.printed_commands import (
     delete_command,
     describe_command,
     kschedx,
     kubectl,
     log_command,
 )
-from kschedx.model.cluster.programs import Program
+from kschedx.rows.row import Label, Row
 
 _DEADLOCK_ACTIONS: Final = {
     NeedKind.VOLUME: "Give {} a volume that another provisioner makes, or an emptyDir",

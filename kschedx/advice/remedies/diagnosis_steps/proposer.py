@@ -13,8 +13,8 @@ from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.remedies.diagnosis_steps.common_steps import last_resort_steps
-from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.evidence import Evidence
 
 
 class Proposer:

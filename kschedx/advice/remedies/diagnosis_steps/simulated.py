@@ -20,11 +20,11 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.explain.leads.actors import Actor
-from kschedx.diagnosis.rows.row import assumption_row, result_row
+from kschedx.diagnosis.leads.actors import Actor
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.names import object_name
+from kschedx.model.cluster.wording.names import object_name
 from kschedx.replay.simulate.controllers.templates import pod_from_template
+from kschedx.rows.row import assumption_row, result_row
 
 
 def simulated_step(fix: Fix, pod: Pod, outcomes: OutcomeSimulator) -> Fix:

@@ -9,7 +9,7 @@ from typing import Final
 
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer, StepsFunction, StepsProposer
 from kschedx.base.deferred import Deferred
-from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 
 PROPOSERS: Final = {
     "no-pod-slot": "capacity.no_pod_slot_steps",

@@ -18,19 +18,19 @@ from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
     save_objects_step,
     usual_steps,
 )
-from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import needed_resources
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.reported.agreement import gives_same_reasons
-from kschedx.diagnosis.explain.reported.gaps import (
+from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import needed_resources
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.reported.agreement import gives_same_reasons
+from kschedx.diagnosis.reported.gaps import (
     AFFINITY,
     OTHER_RULES,
     describe_missing_fields,
 )
-from kschedx.diagnosis.explain.situation import LACKS_A_NODE
+from kschedx.diagnosis.situation import LACKS_A_NODE
 from kschedx.model.api.quantity import CPU, MEMORY
-from kschedx.model.cluster.operators import find_object
-from kschedx.model.cluster.ownership import template_owner, workload_kind
-from kschedx.model.cluster.placement import is_hard_spread
+from kschedx.model.cluster.scheduling.placement import is_hard_spread
+from kschedx.model.cluster.workloads.operators import find_object
+from kschedx.model.cluster.workloads.ownership import template_owner, workload_kind
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.snapshot import Snapshot
 

@@ -16,10 +16,10 @@ from kschedx.base.words import join_few_names, join_names
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, UNSCHEDULABLE
 from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.placement import tolerates
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import tolerates
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.wording.references import ObjectIdentity
 
 
 class EvictUnhealthyPods(BudgetEdit):

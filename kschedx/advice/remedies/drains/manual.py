@@ -34,19 +34,24 @@ from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.node_replacement import NodeReturn
 from kschedx.changes.scenarios.drain.operators.reaction import first_down_pod, is_up
 from kschedx.changes.scenarios.drain.report import DrainRun
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.status.health import OUT_OF_MEMORY, fault_of
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     join_commands,
 )
-from kschedx.model.cluster.health import OUT_OF_MEMORY, fault_of
-from kschedx.model.cluster.printed_commands import delete_command, kschedx, kubectl, log_command
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import (
+    delete_command,
+    kschedx,
+    kubectl,
+    log_command,
+)
 from kschedx.replay.simulate.controllers.disruption import covered_pods
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.rows.row import Label, Row
 
 _ALLOWS_EVICTION: Final = "the budget allows the eviction"
 

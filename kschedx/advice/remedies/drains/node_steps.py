@@ -15,11 +15,11 @@ from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.rows.row import Label, Row
 
 _MAX_SPELLED_OUT: Final = 3
 """With more nodes than this, commands are printed only for the first node."""

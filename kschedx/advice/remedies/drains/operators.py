@@ -15,14 +15,14 @@ from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.operators import OperatorResource, operator_of_pod
-from kschedx.model.cluster.printed_commands import kubectl, log_command
+from kschedx.model.cluster.wording.printed_commands import kubectl, log_command
+from kschedx.model.cluster.workloads.operators import OperatorResource, operator_of_pod
 from kschedx.model.ecosystem.operator_budgets import UNSIMULATED_OPERATORS, UnsimulatedOperator
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.rows.row import Label, Row
 
 
 def budget_check(key: str) -> Check:

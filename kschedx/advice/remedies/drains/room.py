@@ -22,7 +22,7 @@ from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.operators import operator_of_pod
+from kschedx.model.cluster.workloads.operators import operator_of_pod
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World

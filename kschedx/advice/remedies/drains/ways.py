@@ -62,12 +62,12 @@ from kschedx.model.api.node import NO_SCHEDULE, Node
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.budgets import never_allows_eviction
-from kschedx.model.cluster.new_nodes import permanent_taints
-from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import Owner, is_custom_workload
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.nodes.new_nodes import permanent_taints
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.budgets import never_allows_eviction
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.ownership import Owner, is_custom_workload
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.ecosystem.operator_budgets import UNSIMULATED_OPERATORS
 from kschedx.model.ecosystem.taints import NOT_READY
 from kschedx.model.snapshot.snapshot import key_of

@@ -25,22 +25,22 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.remedy_search import RemedySearch
 from kschedx.base.record import Record, replace
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.resources.oversized import OversizedRequest, idle_requests
-from kschedx.diagnosis.explain.resources.shortage import Shortage
-from kschedx.diagnosis.rows.naming import Naming
-from kschedx.diagnosis.rows.outcomes import Dip
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.resources.oversized import OversizedRequest, idle_requests
+from kschedx.diagnosis.resources.shortage import Shortage
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.operators import init_containers_following, operator_of_pod
-from kschedx.model.cluster.ownership import Owner, is_one_per_node, rollable_owner
-from kschedx.model.cluster.use import MEASURED_RESOURCES, ContainerUse
+from kschedx.model.cluster.workloads.operators import init_containers_following, operator_of_pod
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, rollable_owner
+from kschedx.model.cluster.workloads.use import MEASURED_RESOURCES, ContainerUse
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome, StopCode
+from kschedx.rows.naming import Naming
+from kschedx.rows.outcomes import Dip
+from kschedx.rows.row import Label, Row
 
 
 class _Oversized(Record):

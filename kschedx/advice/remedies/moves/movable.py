@@ -11,31 +11,31 @@ from typing import Final
 from kschedx.advice.edits.move_price import MovePrice, count_pods
 from kschedx.base.record import Record, cached_property
 from kschedx.base.work import Units, charge_work
-from kschedx.diagnosis.rows.evictions import restart_group_clause
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import REVISION_LABEL, Workload
-from kschedx.model.cluster.budgets import BudgetIndex
-from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.disruption_marks import asks_to_stay
+from kschedx.model.cluster.admission.pod_creation import creation_refusals
+from kschedx.model.cluster.admission.quotas import next_quota_refusals
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.owners import owners_of
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.nodes.disruption_marks import asks_to_stay
+from kschedx.model.cluster.storage.claims import claim_name
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.budgets import BudgetIndex
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.owners import owners_of
+from kschedx.model.cluster.workloads.ownership import (
     Owner,
     controller_chain,
     is_one_per_node,
     pods_of,
     workload_kind,
 )
-from kschedx.model.cluster.pod_creation import creation_refusals
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pod_workload import top_controller_key
-from kschedx.model.cluster.quotas import next_quota_refusals
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workloads.pod_workload import top_controller_key
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
+from kschedx.rows.evictions import restart_group_clause
 
 
 class MovablePods(Record, dict=True):

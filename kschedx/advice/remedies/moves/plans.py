@@ -21,12 +21,12 @@ from kschedx.advice.trials.culprit import blamed_pods
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.explain.forecasts.deletions import indirect_blockers
+from kschedx.diagnosis.forecasts.deletions import indirect_blockers
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.node_kinds import is_one_computer
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pools import pools_of
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.node_kinds import is_one_computer
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.causes.optional import NO_DEVICES

@@ -22,7 +22,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 
 if TYPE_CHECKING:

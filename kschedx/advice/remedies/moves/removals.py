@@ -11,8 +11,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from kschedx.base.record import Record, cached_property
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.replay.engine.rules import Rules
 

@@ -27,18 +27,18 @@ from kschedx.advice.remedies.moves.spare_room import SpareRoom
 from kschedx.advice.remedies.new_nodes.counts import takes_node
 from kschedx.base.record import Record, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_work, stop_if_out_of_work
-from kschedx.diagnosis.explain.forecasts.deletions import is_affinity_partner
-from kschedx.diagnosis.rows.evictions import work_seconds
+from kschedx.diagnosis.forecasts.deletions import is_affinity_partner
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.quantity import CPU
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import is_tolerated
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import is_tolerated
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.rules import Rules
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate.placing import quick_attempt
+from kschedx.rows.evictions import work_seconds
 
 MAX_MOVES: Final = 5
 MAX_HARMLESS_MOVES: Final = 3

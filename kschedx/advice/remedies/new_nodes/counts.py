@@ -17,12 +17,12 @@ from kschedx.base.record import Record, replace
 from kschedx.base.work import MAX_EXTRA_WORK
 from kschedx.model.api.node import Node
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pools import pools_of
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.dead_nodes import dead_zones
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate.placing import (
     bind_to_best,

@@ -33,28 +33,27 @@ from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.explain.autoscaling.cloud_errors import needed_limit, quota_name
-from kschedx.diagnosis.explain.autoscaling.refusal import is_outside_node_pools
-from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.diagnoses.capacity.at_maximum import (
+from kschedx.diagnosis.autoscaling.cloud_errors import needed_limit, quota_name
+from kschedx.diagnosis.autoscaling.refusal import is_outside_node_pools
+from kschedx.diagnosis.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.diagnoses.capacity.at_maximum import (
     OBSTACLE_STEPS,
     AutoscalerHeldBack,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, PODS
 from kschedx.model.api.selectors import IN
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.nodes.node_kinds import is_one_computer
+from kschedx.model.cluster.status.needs import RETRY_SECONDS
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.managed_by import managed_by
-from kschedx.model.cluster.needs import RETRY_SECONDS
-from kschedx.model.cluster.node_kinds import is_one_computer
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.printed_commands import describe_command
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.wording.printed_commands import describe_command
+from kschedx.model.cluster.workloads.managed_by import managed_by
 from kschedx.model.ecosystem.clouds import (
     AWS,
     EKS,
@@ -71,6 +70,7 @@ from kschedx.model.ecosystem.node_kinds import MAX_PODS_IN_DEFAULT_RANGE, MORE_S
 from kschedx.model.snapshot.group_members import group_creator
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import Obstacle
+from kschedx.rows.row import Label, Row
 
 _RESULT_NODE_IS_ADDED: Final = "the autoscaler can add a node for the pod"
 

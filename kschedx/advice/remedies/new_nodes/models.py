@@ -22,21 +22,26 @@ from kschedx.model.api.optional import RESOURCE_CLAIM, RESOURCE_SLICE
 from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.api.selectors import NodeSelector, NodeSelectorTerm
-from kschedx.model.cluster.claims import bound_volumes
-from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.device_claims import device_claim_name, with_claims
-from kschedx.model.cluster.new_nodes import per_node_labels, permanent_taints
-from kschedx.model.cluster.node_kinds import (
+from kschedx.model.cluster.nodes.dead_nodes import dead_zones
+from kschedx.model.cluster.nodes.new_nodes import per_node_labels, permanent_taints
+from kschedx.model.cluster.nodes.node_kinds import (
     is_control_plane,
     is_dedicated_control_plane,
     is_made_by_provider,
 )
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import HOSTNAME, ZONE, is_zone_label, untolerated_taints
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pools import machine_type
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.pools import machine_type
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.scheduling.device_claims import device_claim_name, with_claims
+from kschedx.model.cluster.scheduling.placement import (
+    HOSTNAME,
+    ZONE,
+    is_zone_label,
+    untolerated_taints,
+)
+from kschedx.model.cluster.storage.claims import bound_volumes
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.ecosystem.node_kinds import POOL_LABELS
 from kschedx.model.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, is_startup_taint, purpose_of

@@ -27,16 +27,16 @@ from kschedx.advice.remedies.new_nodes.models import node_copy_edits, node_like
 from kschedx.advice.remedies.node_search.edit_sets import is_only_cordoned
 from kschedx.advice.trials.amounts import minimize_amounts
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.rejections.funnel import FunnelStage
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import Selector
-from kschedx.model.cluster.node_kinds import closed_control_plane
-from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pools import pools_of
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.node_kinds import closed_control_plane
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.autoscalers.factory import Autoscaling
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.scheduler import Scheduler

@@ -23,9 +23,9 @@ from kschedx.advice.trials.culprit import blamed_pods
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
-from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.room import ClaimInUse, HostPortTaken
 

@@ -16,11 +16,11 @@ from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.detection.runs import drain_in
 from kschedx.changes.scenarios.pending_pod import pending_summary
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.ownership import Owner, workload_kind
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.model.cluster.workloads.ownership import Owner, workload_kind
 from kschedx.replay.simulate.effect import harmed_effects
 from kschedx.replay.simulate.pod_limit import has_huge_pending_workload
+from kschedx.rows.row import Label, Row
 
 _MAX_NEW_NODES: Final = 200
 

@@ -28,21 +28,21 @@ from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
 from kschedx.advice.remedies.remedy import RejectionProposer
 from kschedx.advice.remedies.table import remedies
 from kschedx.base.deferred import entry_for_class
-from kschedx.diagnosis.explain.forecasts.deletions import deletions_for
-from kschedx.diagnosis.explain.rejections.closest_nodes import (
+from kschedx.diagnosis.forecasts.deletions import deletions_for
+from kschedx.diagnosis.rejections.closest_nodes import (
     MAX_SETS_PER_NODE,
     PodAndRejectingNode,
     checked_causes,
     choices_per_node,
 )
 from kschedx.model.api.node import UNSCHEDULABLE
-from kschedx.model.cluster.node_kinds import (
+from kschedx.model.cluster.nodes.node_kinds import (
     is_control_plane,
     is_made_by_provider,
     is_serverless,
 )
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.ecosystem.taints import purpose_of
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import Cause

@@ -2,8 +2,8 @@
 
 from kschedx.advice.edits.deletions import DeletePods
 from kschedx.advice.fixes import Fixes
-from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand
-from kschedx.model.cluster.views import ClusterView
+from kschedx.diagnosis.forecasts.if_pods_leave import ByHand
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 
 

@@ -28,7 +28,7 @@ from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.outcome import StopCode
 
 if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
-    from kschedx.diagnosis.explain.investigation import Investigation
+    from kschedx.diagnosis.investigation import Investigation
 
 _CANNOT_GROW: Final = (Obstacle.FAULT, Obstacle.NO_MACHINE, Obstacle.QUOTA)
 """The obstacles of an autoscaler that a higher limit on its pools would not remove."""

@@ -45,16 +45,15 @@ from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, se
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_names
 from kschedx.base.work import less_extra_work, separate_work_limit
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.deletions import claims_to_give_up
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.deletions import claims_to_give_up
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.attachments import unattachable_nodes
-from kschedx.model.cluster.ownership import template_owner
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.restart_groups import pods_stopped_with
-from kschedx.model.cluster.target_pools import TargetPools
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.storage.attachments import unattachable_nodes
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import template_owner
+from kschedx.model.cluster.workloads.restart_groups import pods_stopped_with
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import NOT_CHECKED, FilterResult
 from kschedx.replay.engine.causes.claims import VolumeOutOfReach
@@ -62,9 +61,10 @@ from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate.chance import MAX_NODES_FOR_SAMPLING
 from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.placing import count_placed, quick_attempt
+from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
-    from kschedx.diagnosis.explain.investigation import Investigation
+    from kschedx.diagnosis.investigation import Investigation
 
 _MAX_COMPLETIONS: Final = 6
 """Maximum number of further changes to try if a correction is not enough."""

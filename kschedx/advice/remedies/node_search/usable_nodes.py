@@ -18,10 +18,10 @@ from kschedx.advice.edits.placement import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record
 from kschedx.model.api.node import Taint
-from kschedx.model.cluster.new_nodes import permanent_taints
-from kschedx.model.cluster.node_kinds import closed_control_plane
-from kschedx.model.cluster.pools import pools_of
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.new_nodes import permanent_taints
+from kschedx.model.cluster.nodes.node_kinds import closed_control_plane
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.ecosystem.taints import TEMPORARY, is_startup_taint
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import NOT_CHECKED, Cause

@@ -32,18 +32,18 @@ from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
 from kschedx.base.work import Allowance, SearchKind, stop_if_out_of_work
-from kschedx.diagnosis.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
-from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing_amount
-from kschedx.diagnosis.explain.kueue.outcome import admission_outcome, newly_evicted
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
+from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
+from kschedx.diagnosis.kueue.evidence import AdmissionEvidence, missing_amount
+from kschedx.diagnosis.kueue.outcome import admission_outcome, newly_evicted
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.kueue import ClusterQueue, KueueWorkload
 from kschedx.model.api.quantity import format_exact, scheduler_amount
-from kschedx.model.cluster.round_amounts import round_up
-from kschedx.model.cluster.units import Unit
+from kschedx.model.cluster.wording.round_amounts import round_up
+from kschedx.model.cluster.wording.units import Unit
 from kschedx.replay.kueue.results import QueueObstacle, Slot
 from kschedx.replay.simulate.outcome import AdmissionStage, Outcome
+from kschedx.rows.row import Label, Row
 
 _STEP_CODES: Final = {
     "nominalQuota": "raise-nominal-quota",

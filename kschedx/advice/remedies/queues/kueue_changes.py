@@ -15,20 +15,20 @@ from kschedx.advice.remedies.queues.kueue_steps import ADMINISTRATOR
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
 from kschedx.model.api import kueue as api
+from kschedx.model.api.convert import convert
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation, apply_patch, as_document
 from kschedx.model.api.kueue import ClusterQueue
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.quantity import format_exact, scheduler_amount
-from kschedx.model.cluster.printed_commands import compact_json, kubectl
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.snapshot.files.convert import convert
+from kschedx.model.cluster.wording.printed_commands import compact_json, kubectl
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.kueue.results import QueueObstacle
+from kschedx.rows.row import Label, Row
 
 _REMEDY_KINDS: Final = {
     "repair-active": RemedyKind.REPAIR_COMPONENT,

@@ -22,22 +22,22 @@ from kschedx.advice.remedies.queues.manifest_changes import pod_count_diffs
 from kschedx.base.record import replace
 from kschedx.base.similar import nearest_first
 from kschedx.base.words import format_count, join_few_names
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing_amount
-from kschedx.diagnosis.explain.kueue.owners import GROUP_LABEL, is_gated
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.kueue.evidence import AdmissionEvidence, missing_amount
+from kschedx.diagnosis.kueue.owners import GROUP_LABEL, is_gated
 from kschedx.model.api import kueue as api
 from kschedx.model.api.json_patch import as_document, json_patch
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.pod import PodTemplate, Toleration
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.scheduling.placement import is_tolerated
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.placement import is_tolerated
-from kschedx.model.cluster.printed_commands import kubectl, patch_command
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.wording.printed_commands import kubectl, patch_command
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.replay.kueue.results import FlavorLabels, FlavorTaint
+from kschedx.rows.row import Label, Row
 
 
 class _PodCount(CountEdit):

@@ -20,7 +20,7 @@ from kschedx.advice.remedies.queues.manifest_changes import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, noun_and_names
-from kschedx.diagnosis.explain.kueue.diagnoses import (
+from kschedx.diagnosis.kueue.diagnoses import (
     AdmissibleNow,
     AdmissionCheckOpen,
     AdmissionNotChecked,
@@ -30,9 +30,9 @@ from kschedx.diagnosis.explain.kueue.diagnoses import (
     QuotaUsed,
     VictimsNotLeaving,
 )
-from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
-from kschedx.diagnosis.explain.kueue.never_admitted import (
+from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
+from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
+from kschedx.diagnosis.kueue.never_admitted import (
     InvalidRequests,
     NoSuitableFlavor,
     NoWorkload,
@@ -41,15 +41,15 @@ from kschedx.diagnosis.explain.kueue.never_admitted import (
     WorkloadHeld,
     why_no_workload,
 )
-from kschedx.diagnosis.explain.kueue.owners import PRIORITY_LABEL
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.kueue.owners import PRIORITY_LABEL
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.kueue import AdmissionCheck, ResourceFlavor
-from kschedx.model.cluster.printed_commands import kschedx, kubectl
+from kschedx.model.cluster.wording.printed_commands import kschedx, kubectl
 from kschedx.replay.kueue.results import (
     FlavorLabels,
     QueueObstacle,
 )
+from kschedx.rows.row import Label, Row
 
 ADMINISTRATOR: Final = "the queue's administrator"
 _EXAMPLE_FLAVOR_QUOTAS: Final = {

@@ -12,18 +12,18 @@ from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, object_with_
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api import selectors
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.pod import PodSpec
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.kueue_integrations import COUNT_FIELDS, KUBEFLOW_ROLES
+from kschedx.rows.row import Label, Row
 
 KUEUE_SETTINGS: Final = "Kueue's Configuration"
 """The name under which a diff of Kueue's settings is shown."""

@@ -38,17 +38,16 @@ from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, se
 from kschedx.base.record import replace
 from kschedx.base.similar import closest_names
 from kschedx.base.work import stop_if_out_of_work
-from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.volcano import PodGroup, Queue
-from kschedx.model.cluster.pod_groups import job_of, pods_of_job
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.round_amounts import round_up
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.pod_groups import job_of, pods_of_job
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.wording.round_amounts import round_up
 from kschedx.replay.engine.batch import Batch, Group
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict, RepelledByPod
@@ -63,6 +62,7 @@ from kschedx.replay.engine.causes.queues import (
 )
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.rows.row import Label, Row
 
 MAX_QUEUE_WEIGHT: Final = 1024
 """The weight from which the search works down to the lowest one that is enough."""

@@ -54,25 +54,25 @@ from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection, objects_in_document
 from kschedx.changes.deploy.write_manifests import WriteManifests
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.input.files.hooks import BEFORE_CREATION
+from kschedx.input.repository.problems import NotRenderedError, OutOfReachError
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import HELM
 from kschedx.model.ecosystem.tool_options import HELM_KEEP, HELM_KEEP_AT_UNINSTALL
-from kschedx.model.repository.problems import NotRenderedError, OutOfReachError
 from kschedx.model.snapshot.admission.field_owners import fields_by_manager
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-from kschedx.model.snapshot.files.hooks import BEFORE_CREATION
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.apply import WriteMethod
-from kschedx.replay.apiserver.documents import metadata_of
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.objects.documents import metadata_of
+from kschedx.replay.apiserver.objects.named import RequestedObject
 
 Parts = Generator[Command, None, bool]
 """A generator that yields parts of a command, and returns whether they have succeeded."""

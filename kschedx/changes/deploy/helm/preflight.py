@@ -19,13 +19,13 @@ from kschedx.changes.deploy.helm.revisions import (
     stored_object,
 )
 from kschedx.changes.deploy.script_server import ScriptServer
-from kschedx.model.cluster.references import ObjectName
+from kschedx.input.repository.masking import safe_message
+from kschedx.input.repository.workstation import Workstation
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME, RELEASE_NAMESPACE
-from kschedx.model.repository.masking import safe_message
-from kschedx.model.repository.workstation import Workstation
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.objects.named import RequestedObject
 
 UNKNOWN_KIND_PATTERN: Final = lazy_compile(r'no matches for kind "(\w+)" in version "([\w./-]+)"')
 """Matches Helm's error for a kind that is not served. It captures the kind and the apiVersion."""

@@ -22,7 +22,7 @@ from kschedx.changes.deploy.helm.revisions import InstalledRevision, ReleaseHist
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.kubectl.reader import Script, parse_seconds
 from kschedx.changes.deploy.shell import Line
-from kschedx.model.repository.workstation import Workstation
+from kschedx.input.repository.workstation import Workstation
 
 _DEFAULT_TIMEOUT: Final = "5m"
 _FLAG_OF_VARIABLE: Final = {"HELM_NAMESPACE": "namespace", "HELM_KUBECONTEXT": "kube-context"}

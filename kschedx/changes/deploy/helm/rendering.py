@@ -36,16 +36,16 @@ from kschedx.changes.deploy.helm.values import (
 )
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.verdicts.risk import DoubtCode
+from kschedx.input.files.unrendered import CHART
+from kschedx.input.repository.builds import Name, as_json, first_mapping
+from kschedx.input.repository.charts import Chart
+from kschedx.input.repository.helm import HelmBuild
+from kschedx.input.repository.problems import RenderError
+from kschedx.input.repository.programs import ProgramError, cleanup_on_signals, find_program
+from kschedx.input.repository.tree import File
+from kschedx.input.repository.workstation import Workstation
 from kschedx.model.api.release import Release
 from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.repository.builds import Name, as_json, first_mapping
-from kschedx.model.repository.charts import Chart
-from kschedx.model.repository.helm import HelmBuild
-from kschedx.model.repository.problems import RenderError
-from kschedx.model.repository.programs import ProgramError, cleanup_on_signals, find_program
-from kschedx.model.repository.tree import File
-from kschedx.model.repository.workstation import Workstation
-from kschedx.model.snapshot.files.unrendered import CHART
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.apiserver.errors import RefusedError

@@ -14,21 +14,21 @@ from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.selection import objects_in_document
 from kschedx.changes.verdicts.risk import DoubtCode
+from kschedx.input.files.hooks import HookRules
+from kschedx.input.repository.builds import items_in, mapping_or_empty
+from kschedx.input.repository.workstation import Workstation
 from kschedx.model.api.meta import Object
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     HELM,
     RELEASE_NAME,
     RELEASE_NAMESPACE,
 )
-from kschedx.model.repository.builds import items_in, mapping_or_empty
-from kschedx.model.repository.workstation import Workstation
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
-from kschedx.model.snapshot.files.hooks import HookRules
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.documents import metadata_of
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.objects.documents import metadata_of
+from kschedx.replay.apiserver.objects.named import RequestedObject
 
 DEPLOYED: Final = "deployed"
 FAILED: Final = "failed"

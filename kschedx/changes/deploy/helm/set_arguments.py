@@ -11,9 +11,9 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from kschedx.model.cluster.printed_commands import compact_json
-from kschedx.model.repository.plain_values import ABSENT, format_scalar, value_in, with_value_at
-from kschedx.model.snapshot.files.field_path import Address
+from kschedx.input.repository.plain_values import ABSENT, format_scalar, value_in, with_value_at
+from kschedx.model.cluster.wording.printed_commands import compact_json
+from kschedx.model.snapshot.field_path import Address
 
 Arguments = tuple[str, ...]
 """Flags and their values in turn, such as ("--set", "a=1", "--set", "b=2")."""

@@ -24,10 +24,8 @@ from kschedx.changes.deploy.helm.set_arguments import (
     ways_to_set,
     without_repeats,
 )
-from kschedx.model.api.release import Release
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.repository.chart_keys import configurable_field, likely_keys
-from kschedx.model.repository.plain_values import (
+from kschedx.input.repository.chart_keys import configurable_field, likely_keys
+from kschedx.input.repository.plain_values import (
     ABSENT,
     NewValue,
     differences,
@@ -35,8 +33,10 @@ from kschedx.model.repository.plain_values import (
     scalar_addresses,
     value_in,
 )
-from kschedx.model.repository.problems import NotRenderedError
-from kschedx.model.snapshot.files.field_path import Address
+from kschedx.input.repository.problems import NotRenderedError
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.field_path import Address
 
 _MAX_RENDERINGS: Final = 10
 """The most guesses that are rendered to find the value for one field."""

@@ -13,10 +13,10 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.record import Record, replace
-from kschedx.model.repository.builds import first_mapping, mapping_or_empty
-from kschedx.model.repository.downloads import Downloads
-from kschedx.model.repository.helm import HelmBuild
-from kschedx.model.repository.tree import File
+from kschedx.input.repository.builds import first_mapping, mapping_or_empty
+from kschedx.input.repository.downloads import Downloads
+from kschedx.input.repository.helm import HelmBuild
+from kschedx.input.repository.tree import File
 
 _PRINTED_KIND: Final = "PrintedValues"
 _PRINTING_TEMPLATE: Final = {

@@ -24,8 +24,8 @@ from kschedx.changes.deploy.kubectl.last_applied import last_applied_manifest
 from kschedx.changes.deploy.kubectl.query import Query, require_simulated_kind
 from kschedx.changes.deploy.kubectl.reader import parse_yaml
 from kschedx.changes.deploy.selection import parse_selection
-from kschedx.replay.apiserver.documents import containers_in, pod_spec_in
-from kschedx.replay.apiserver.partial_copies import as_partial_copy
+from kschedx.replay.apiserver.objects.documents import containers_in, pod_spec_in
+from kschedx.replay.apiserver.objects.partial_copies import as_partial_copy
 from kschedx.replay.apiserver.server import Server
 
 VIEW_LAST_APPLIED: Final = "apply view-last-applied"

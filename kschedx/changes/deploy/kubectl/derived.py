@@ -21,12 +21,12 @@ from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
-from kschedx.replay.apiserver.documents import pod_spec_in
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import RequestedObject, kind_of_manifest
+from kschedx.replay.apiserver.objects.documents import pod_spec_in
+from kschedx.replay.apiserver.objects.named import RequestedObject, kind_of_manifest
 
 Derive = Callable[[Object, ScriptServer], Value]
 """A function that returns the new manifest for an existing object.

@@ -15,25 +15,25 @@ from typing import Any, Final
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.verdicts.risk import DoubtCode
+from kschedx.model.api.convert import type_has_field
 from kschedx.model.api.label_syntax import is_valid_label, label_key_error
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, PREFER_NO_SCHEDULE, Node
 from kschedx.model.api.quantity import is_quantity
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Scalable, Workload
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.files.convert import type_has_field
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.replay.apiserver.documents import containers_in, pod_spec_in
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.patches import (
+from kschedx.replay.apiserver.merging.patches import (
     PatchError,
     json_patched,
     merge_patched,
     strategically_patched,
 )
+from kschedx.replay.apiserver.objects.documents import containers_in, pod_spec_in
 from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import schema_in
 

@@ -15,7 +15,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.changes.deploy.errors import UnreadableError
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
 
 # Flags are separated by spaces. One that takes a value ends in "=", and its short form follows a
 # comma: "namespace,n=" stands for --namespace and -n.

@@ -19,7 +19,7 @@ from kschedx.changes.deploy.write_manifests import PARTIAL_ANNOTATION
 from kschedx.model.api.schema import Value
 from kschedx.model.api.selectors import IN, parse_selector_text
 from kschedx.model.snapshot.kinds import parse_kind
-from kschedx.replay.apiserver.named import OtherKind, RequestedObject
+from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 
 _NUMBER: Final = lazy_compile(r"-?[0-9]{1,10}")
 

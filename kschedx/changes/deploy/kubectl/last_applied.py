@@ -18,11 +18,11 @@ from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.server import Server
 
 _OUTLINE_MARK: Final = "kschedx.io/outline"

@@ -28,8 +28,8 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.selectors import Selector
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, OTHER_APPLIED_KINDS, Kind
-from kschedx.replay.apiserver.documents import metadata_of
-from kschedx.replay.apiserver.named import OtherKind, RequestedObject, kind_of_manifest
+from kschedx.replay.apiserver.objects.documents import metadata_of
+from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject, kind_of_manifest
 
 _DEFAULT_ALLOWLIST: Final = (
     *("core/v1/ConfigMap", "core/v1/Namespace", "core/v1/PersistentVolume", "core/v1/Pod"),

@@ -20,7 +20,7 @@ from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.model.snapshot.unknown_fields import LABELS
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.objects.named import RequestedObject
 
 PLACEHOLDER_OUTPUT: Final = "1999999937"
 """The placeholder that a query prints while the script is only parsed, without a cluster.

@@ -45,10 +45,10 @@ from kschedx.changes.deploy.write_manifests import DiffCommand, WriteManifests
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_text
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
-from kschedx.model.snapshot.files.yaml_values import YamlDocument, documents
-from kschedx.replay.apiserver.apply import WriteMethod
-from kschedx.replay.apiserver.documents import metadata_of
-from kschedx.replay.apiserver.named import ManifestFile, RequestedObject
+from kschedx.model.snapshot.yaml_values import YamlDocument, documents
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.objects.documents import metadata_of
+from kschedx.replay.apiserver.objects.named import ManifestFile, RequestedObject
 
 ReadFile = Callable[[str, bool], Iterable[ManifestFile]]
 """A function that returns the files at a path. Its second argument says to include subfolders."""

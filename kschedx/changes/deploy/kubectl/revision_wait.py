@@ -17,9 +17,9 @@ from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import parse_selection
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.cluster.ownership import Owner, owner_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of
+from kschedx.replay.apiserver.objects.named import RequestedObject
 
 _OUTPUT: Final = "jsonpath={.status.updateRevision}"
 WHILE_PROBLEM: Final = "kschedx cannot read this while loop"

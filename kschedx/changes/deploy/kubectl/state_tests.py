@@ -18,10 +18,10 @@ from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.objects.named import RequestedObject
 
 _ReadState = Callable[[Object], str]
 """A function that returns one value of an object's state; empty if it is not known."""

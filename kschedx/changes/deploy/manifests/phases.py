@@ -17,11 +17,11 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan, delete_objects
 from kschedx.changes.deploy.manifests.sync import Sync
 from kschedx.changes.deploy.manifests.targets import find_targets
 from kschedx.changes.deploy.target import KINDS_WITH_PODS
+from kschedx.input.files.hooks import Hook, HookRules
+from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.meta import Object
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import UNKNOWN_TOOL
-from kschedx.model.snapshot.files.hooks import Hook, HookRules
-from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 if TYPE_CHECKING:

@@ -19,6 +19,11 @@ from kschedx.changes.deploy.manifests.sync import Sync, recreated_claims
 from kschedx.changes.deploy.manifests.targets import find_targets
 from kschedx.changes.deploy.reloads import reload_note
 from kschedx.changes.deploy.target import SAME, Target
+from kschedx.input.files.hooks import Hook
+from kschedx.input.files.manifest_builder import SkippedInput
+from kschedx.input.files.manifests import Manifests
+from kschedx.input.files.other_resources import OtherResource
+from kschedx.input.files.unrendered import Unrendered
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -29,8 +34,8 @@ from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.revision import ControllerRevision
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Calendar
-from kschedx.model.cluster.ownership import Owner, owner_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 from kschedx.model.ecosystem.deploy_tools import (
     UNKNOWN_TOOL,
     DeployTool,
@@ -39,11 +44,6 @@ from kschedx.model.ecosystem.tool_options import ToolOption
 from kschedx.model.snapshot.admission.field_owners import FieldOwners, deployer_of
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import unknown_fields_of
-from kschedx.model.snapshot.files.hooks import Hook
-from kschedx.model.snapshot.files.manifest_builder import SkippedInput
-from kschedx.model.snapshot.files.manifests import Manifests
-from kschedx.model.snapshot.files.other_resources import OtherResource
-from kschedx.model.snapshot.files.unrendered import Unrendered
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, ROLLED_OUT
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
 from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections

@@ -21,13 +21,15 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange, Unc
 from kschedx.changes.deploy.manifests.scaling import stored_scalers
 from kschedx.changes.deploy.manifests.sync import Sync, as_named
 from kschedx.changes.deploy.manifests.targets import find_targets
+from kschedx.input.files.hooks import HookRules
+from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,
     UNKNOWN_TOOL,
@@ -39,11 +41,9 @@ from kschedx.model.snapshot.admission.field_owners import FieldOwners, field_own
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields
-from kschedx.model.snapshot.files.hooks import HookRules
-from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.apply import WriteMethod
+from kschedx.replay.apiserver.merging.apply import WriteMethod
 from kschedx.replay.apiserver.server import PROTECTED_NAMESPACES
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with

@@ -14,9 +14,9 @@ from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.target import Target
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD
+from kschedx.rows.row import Label, Row
 
 
 class UnknownRemovals(Record):

@@ -18,13 +18,13 @@ from kschedx.base.record import Record, cached_property
 from kschedx.base.words import format_count
 from kschedx.changes.deploy.manifests.sync import Sync
 from kschedx.changes.verdicts.origin import RiskFacts
+from kschedx.input.files.other_resources import ReplicaRange
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.ownership import replicas_of, templates_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import replicas_of, templates_of
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.files.other_resources import ReplicaRange
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 

@@ -47,13 +47,13 @@ from kschedx.model.api.storage import (
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload, runs_to_completion
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal, creation_refusals
 from kschedx.model.cluster.mutations.new_pod import admit_pod, next_pod_of
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.placement import HOSTNAME, ZONE
-from kschedx.model.cluster.pod_creation import CreationRefusal, creation_refusals
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.cluster.workload import jobs_of, workload_state
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.pod_counts import jobs_of, workload_state
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.defaults import apply_defaults

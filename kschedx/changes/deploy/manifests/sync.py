@@ -15,6 +15,8 @@ from contextlib import suppress
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
+from kschedx.input.files.manifest import Manifest
+from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -24,7 +26,7 @@ from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.api.validation import ValidationFault
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import UNKNOWN_TOOL, DeployTool
 from kschedx.model.snapshot.admission.field_owners import (
     FieldOwners,
@@ -33,13 +35,11 @@ from kschedx.model.snapshot.admission.field_owners import (
     server_side_manager_of,
 )
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
-from kschedx.model.snapshot.files.manifest import Manifest
-from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import RequestedObject, kind_of_manifest
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.objects.named import RequestedObject, kind_of_manifest
 from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import Write
 

@@ -31,13 +31,13 @@ from kschedx.model.api.workloads.workload import (
     Workload,
     runs_to_completion,
 )
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import (
     Owner,
     template_source_of,
     unread_owner,
 )
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.admission.defaults import apply_defaults, with_referenced_template
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
 from kschedx.model.snapshot.kinds import ROLLED_OUT

@@ -54,9 +54,9 @@ from kschedx.model.cluster.operated.run_pods import (
     RunStage,
     stage_of_machine_without_requests,
 )
-from kschedx.model.cluster.operators import OperatorResource, operators_of_pod
-from kschedx.model.cluster.ownership import Owner, controller_chain
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.operators import OperatorResource, operators_of_pod
+from kschedx.model.cluster.workloads.ownership import Owner, controller_chain
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import key_of

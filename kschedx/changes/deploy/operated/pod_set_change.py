@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.record import replace
+from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.pod_fields import Trait, fields_with, fields_without
@@ -35,7 +36,6 @@ from kschedx.model.ecosystem.owner_kind import (
     Scalar,
 )
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.files.convert import convert
 
 JsonObject = dict[str, Any]
 """A pod spec or a container as plain JSON values."""

@@ -14,17 +14,17 @@ from kschedx.base.record import replace
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.daemonset import DaemonSet, DaemonSetSpec
-from kschedx.model.cluster.daemon_pods import (
+from kschedx.model.cluster.nodes.daemon_pods import (
     DaemonNodeFilter,
     all_tolerations,
     pin_to_node,
     target_node_of,
 )
-from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.operated.places import ResourcePart, places_of
 from kschedx.model.cluster.operated.pod_sets import PodSet, pod_set, with_placement_of
-from kschedx.model.cluster.operators import OperatorResource, whole_resource
-from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.workloads.operators import OperatorResource, whole_resource
 from kschedx.model.ecosystem.operators import STORAGE_NODES
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 from kschedx.model.snapshot.snapshot import Snapshot

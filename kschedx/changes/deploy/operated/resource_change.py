@@ -21,7 +21,7 @@ from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.cluster.operated.places import ResourceField, ResourcePart
 from kschedx.model.cluster.operated.pod_sets import PodSet
 from kschedx.model.cluster.operated.run_pods import RunStage
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.owner_kind import REPLICAS
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.replay.simulate.controllers.facts import Basis

@@ -14,9 +14,9 @@ from kschedx.changes.deploy.target import CHANGED
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 _GATE: Final = "MaxUnavailableStatefulSet"
 

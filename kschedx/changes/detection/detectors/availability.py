@@ -27,20 +27,18 @@ from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, certainty_verb
-from kschedx.diagnosis.rows.effects import effect_workload_name
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
-from kschedx.model.cluster.claims import exclusive_claims
 from kschedx.model.cluster.clock import format_rounded
-from kschedx.model.cluster.daemon_pods import target_node_of, why_excluded
-from kschedx.model.cluster.majority import lacks_majority
-from kschedx.model.cluster.ownership import Owner, workload_kind
-from kschedx.model.cluster.references import ObjectIdentity, ObjectName
-from kschedx.model.cluster.scalers import scaler_of
+from kschedx.model.cluster.nodes.daemon_pods import target_node_of, why_excluded
+from kschedx.model.cluster.storage.claims import exclusive_claims
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.workloads.majority import lacks_majority
+from kschedx.model.cluster.workloads.ownership import Owner, workload_kind
+from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.apiserver.write import Write
@@ -54,6 +52,8 @@ from kschedx.replay.simulate.effect_reader import (
 from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
+from kschedx.rows.effects import effect_workload_name
+from kschedx.rows.row import Label, Row
 
 _INTENDED_DISRUPTIONS: Final = {Disruption.EVICTED, Disruption.DELETED, Disruption.TAINTED}
 """The ways in which the user stops a pod on purpose."""

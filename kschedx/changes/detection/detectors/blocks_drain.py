@@ -28,24 +28,24 @@ from kschedx.changes.scenarios.drain.variants import may_all_budgets_be_lifted
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Scalable, Workload
-from kschedx.model.cluster.budgets import (
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.workloads.budgets import (
     BudgetIndex,
     budget_health,
     format_budget_limit,
     never_allows_eviction,
     new_or_changed_budgets,
 )
-from kschedx.model.cluster.ownership import Owner, is_one_per_node, owner_of, replicas_of
-from kschedx.model.cluster.references import ObjectIdentity, ObjectName
-from kschedx.model.cluster.scalers import scaler_of
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, owner_of, replicas_of
+from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.rows.row import Label, Row
 
 MAX_DRAINED_NODES: Final = 10
 """Maximum number of nodes whose drain is simulated for each disruption budget.

@@ -18,12 +18,11 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.unread_claims import lost_unread_claims
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
-from kschedx.diagnosis.rows.losses import lost_claim_rows
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner, pods_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner, pods_of
 from kschedx.model.ecosystem.deploy_tools import (
     FORCE_OPTIONS,
     UNKNOWN_TOOL,
@@ -38,6 +37,7 @@ from kschedx.replay.simulate.controllers.statefulset_claims import (
     unreached_claims,
 )
 from kschedx.replay.simulate.effect import BARE_POD
+from kschedx.rows.losses import lost_claim_rows
 
 T = TypeVar("T", bound=Object)
 

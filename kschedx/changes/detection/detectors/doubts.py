@@ -28,14 +28,14 @@ from kschedx.changes.scenarios.summary import (
 )
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.diagnosis.rows.effects import effect_workload_name
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.missing_facts import describe_unseen_pods
-from kschedx.model.cluster.ownership import Owner, pods_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner, pods_of
 from kschedx.replay.simulate.effect import harmed_effects
+from kschedx.rows.effects import effect_workload_name
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.command_results import CommandResult

@@ -16,10 +16,10 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
-from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.simulate.effect import Effect
+from kschedx.rows.refusals import refusal_reason, refusal_rows
 
 _MAX_EXPLAINED: Final = 3
 """The number of failures whose cause is looked for even if that takes a replay of the scheduler."""

@@ -20,26 +20,28 @@ from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
-from kschedx.diagnosis.explain.autoscaling.simulated import (
+from kschedx.diagnosis.autoscaling.simulated import (
     simulated_scale_up,
     why_scale_up_is_unknown,
 )
-from kschedx.diagnosis.explain.evidence import evidence_without_autoscaler
-from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import evidence_without_autoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodSpec, Volume
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable, strategy_of
 from kschedx.model.api.workloads.workload import Scalable
+from kschedx.model.cluster.admission.quotas import (
+    REPLICA_SETS,
+    QuotaRefusal,
+    ephemeral_claim_refusals,
+)
 from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of, replacement_of
-from kschedx.model.cluster.ownership import ONE_PER_NODE, Owner
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal, ephemeral_claim_refusals
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.revisions import with_restart_annotation
-from kschedx.model.cluster.rollbacks import may_be_rolled_back
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import ONE_PER_NODE, Owner
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.rollbacks import may_be_rolled_back
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -48,6 +50,8 @@ from kschedx.replay.simulate.placing import find_fitting_node
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.run import Result
 from kschedx.replay.simulate.world import World
+from kschedx.rows.refusals import refusal_reason, refusal_rows
+from kschedx.rows.row import Label, Row
 
 _SURGE_ROW: Final = Row(Label.STRATEGY, "a rollout starts a new pod before it stops an old one")
 

@@ -13,12 +13,12 @@ from kschedx.changes.detection.pod_counts import format_part_of_total
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.change import Change, Settle
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.run import run
+from kschedx.rows.row import Label, Row
 
 
 class _Loss(Record):

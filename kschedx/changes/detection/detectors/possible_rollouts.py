@@ -24,9 +24,9 @@ from kschedx.changes.verdicts.risk import (
     with_origin_fields,
 )
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.replay.simulate.rollout import Rollout
 
 _HIDDEN_FIELD_CONDITION: Final = "if the manifest changes a field that the input lacks, such as env"

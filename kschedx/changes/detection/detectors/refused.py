@@ -24,10 +24,10 @@ from kschedx.changes.verdicts.risk import (
     RiskTopic,
     certainty_verb,
 )
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.apiserver.write import Write
+from kschedx.rows.row import Label, Row
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
@@ -139,7 +139,7 @@ def _verb_for(write: Write) -> str:
 
 def _location_rows(error: KschedxError, refused: Sequence[Write]) -> Iterator[Row]:
     """Yield the file and the line of each refused field that the error's message mentions."""
-    from kschedx.model.snapshot.files.field_positions import ManifestText
+    from kschedx.input.files.field_positions import ManifestText
 
     for write in refused:
         named = write.named

@@ -11,13 +11,13 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
-from kschedx.diagnosis.explain.remark import ignored_fields_sentence
+from kschedx.diagnosis.remark import ignored_fields_sentence
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY, to_whole_units
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.cluster.ownership import template_of
-from kschedx.model.cluster.start_obstacles import is_too_little_memory
+from kschedx.model.cluster.startup.start_obstacles import is_too_little_memory
+from kschedx.model.cluster.workloads.ownership import template_of
 from kschedx.replay.apiserver.write import Write
 
 

@@ -28,8 +28,8 @@ from kschedx.changes.verdicts.risk import (
     certainty_verb,
 )
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.effect_reader import why_workload_failed
 

@@ -40,7 +40,7 @@ from kschedx.changes.verdicts.origin import (
     POSSIBLE_ROLLOUT,
 )
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.scenario import Simulated
 
 DETECTORS: Final[Sequence[Detector]] = (

@@ -20,15 +20,15 @@ from kschedx.changes.detection.facts import SelectsOldRevision, ServiceLeftBehin
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.json_patch import escape_key
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import pods_in_namespace, template_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.webhooks import selects, service_pods
-from kschedx.model.snapshot.files.field_path import Where
+from kschedx.model.cluster.admission.webhooks import selects, service_pods
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import pods_in_namespace, template_of
+from kschedx.model.snapshot.field_path import Where
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.rows.row import Label, Row
 
 _ABOUT: Final = "traffic"
 """The value of `RiskOrigin.about` for an issue that is reported at the Service."""

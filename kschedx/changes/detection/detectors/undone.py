@@ -16,23 +16,23 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, certainty_verb
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.input.files.other_resources import ReplicaRange
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Workload
-from kschedx.model.cluster.managed_by import managed_by
-from kschedx.model.cluster.operators import operator_of
-from kschedx.model.cluster.references import ObjectIdentity, ObjectName
-from kschedx.model.cluster.scalers import scaler_of
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.workloads.managed_by import managed_by
+from kschedx.model.cluster.workloads.operators import operator_of
+from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot.admission.field_owners import field_owners
 from kschedx.model.snapshot.admission.field_sets import covers_path, fields_of
 from kschedx.model.snapshot.allow_list import apply_allow_list
-from kschedx.model.snapshot.files.other_resources import ReplicaRange
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.differences import differences
+from kschedx.replay.apiserver.merging.differences import differences
 from kschedx.replay.apiserver.write import Write, schema_in
+from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.manifests.scaling import Scaling

@@ -22,7 +22,6 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows
 from kschedx.changes.verdicts.origin import ABOUT_UNREAD, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.diagnosis.rows.row import Row
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
@@ -37,15 +36,15 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.workloads.ownership import (
     controller_chain,
     pods_in_namespace,
     replica_sets_of,
     replicas_of,
     templates_of,
 )
-from kschedx.model.cluster.references import ObjectIdentity, ObjectName
-from kschedx.model.cluster.scalers import scaler_of
+from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.admission.pod_security import traits_of
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import (
@@ -57,6 +56,7 @@ from kschedx.model.snapshot.kinds import (
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.controllers.statefulset_claims import deletes_claims_with_set
+from kschedx.rows.row import Row
 
 _REFUSES_PODS: Final = "a {kind} may refuse the pods of {name}"
 _GOES_ALONG: Final = "a {kind} may be deleted with {name}"

@@ -16,7 +16,7 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.webhooks import MutatingAdmissionPolicy
 from kschedx.model.cluster.mutations.addition import describe_additions
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
 
 _MAX_ASSUMPTIONS: Final = 3

@@ -16,9 +16,9 @@ from kschedx.changes.scenarios.pods import describe_unready_pod, why_not_removed
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.daemon_pods import describe_misspelled_selector
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.nodes.daemon_pods import describe_misspelled_selector
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import key_of
 

@@ -17,7 +17,7 @@ from kschedx.changes.detection.new_pods.rollouts import WrittenRollout, simulate
 from kschedx.changes.detection.next_runs import lacked_room_before
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.model.api.optional import LOCAL_QUEUE, QUEUE_LABEL
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import KUEUE
 
 if TYPE_CHECKING:

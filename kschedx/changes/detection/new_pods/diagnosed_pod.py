@@ -12,17 +12,17 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count
 from kschedx.changes.detection.suspects import fields_for_diagnosis
 from kschedx.changes.verdicts.origin import SuspectField
-from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.table import all_remarks, diagnose
-from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
-from kschedx.diagnosis.explain.rejections.blockers import Blocker
-from kschedx.diagnosis.explain.situation import Situation
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.diagnoses.table import all_remarks, diagnose
+from kschedx.diagnosis.evidence import Evidence, evidence_without_autoscaler
+from kschedx.diagnosis.rejections.blockers import Blocker
+from kschedx.diagnosis.situation import Situation
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.scheduler import Scheduler
+from kschedx.rows.row import Label, Row
 
 VOLUME_PLUGINS: Final = frozenset({"VolumeBinding", "VolumeRestrictions", "VolumeZone"})
 _MAX_CAUSE_LINES: Final = 6

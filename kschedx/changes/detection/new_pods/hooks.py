@@ -18,13 +18,13 @@ from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic, origin_of, with_origin_fields
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.input.files.hooks import Hook
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.claims import named_claims
-from kschedx.model.cluster.ownership import templates_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.files.hooks import Hook
+from kschedx.model.cluster.storage.claims import named_claims
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.rows.row import Label, Row
 
 
 def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:

@@ -20,29 +20,29 @@ from kschedx.changes.detection.pod_counts import format_pods_would_not
 from kschedx.changes.detection.suspects import fields_for_diagnosis
 from kschedx.changes.scenarios.pending_pod import pending_summary
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
-from kschedx.diagnosis.explain.diagnoses.table import diagnose
-from kschedx.diagnosis.explain.kueue.clauses import in_flavors
-from kschedx.diagnosis.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
-from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
-from kschedx.diagnosis.explain.kueue.never_admitted import NoWorkload, is_namespace_managed
-from kschedx.diagnosis.explain.kueue.node_fit import NodeCheck, NodeFit
-from kschedx.diagnosis.explain.kueue.owners import QueuedJob, planned_workload, pod_set_of
-from kschedx.diagnosis.explain.kueue.view import KueueView
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.diagnoses.table import diagnose
+from kschedx.diagnosis.kueue.clauses import in_flavors
+from kschedx.diagnosis.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
+from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
+from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
+from kschedx.diagnosis.kueue.never_admitted import NoWorkload, is_namespace_managed
+from kschedx.diagnosis.kueue.node_fit import NodeCheck, NodeFit
+from kschedx.diagnosis.kueue.owners import QueuedJob, planned_workload, pod_set_of
+from kschedx.diagnosis.kueue.view import KueueView
 from kschedx.model.api import kueue as api
+from kschedx.model.api.convert import WrongTypeError, convert
 from kschedx.model.api.kueue import LocalQueue, PodSet
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.pod import Toleration
 from kschedx.model.api.workloads.workload import is_suspended
-from kschedx.model.cluster.ownership import Owner, is_one_per_node
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.model.ecosystem.kueue_integrations import integration_of
-from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.kueue_settings import kueue_settings
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.kueue.results import KueueGap
+from kschedx.rows.row import Label, Row
 
 _TIMING_GAPS: Final = (
     KueueGap.ADMISSION_FAIR_SHARING,

@@ -18,11 +18,11 @@ from kschedx.changes.detection.new_pods.pending import count_wanted_pods, pod_to
 from kschedx.changes.detection.pod_counts import format_part_of_total, format_pods_would_not
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
-from kschedx.diagnosis.rows.refusals import class_rows, refusal_reason, refusal_rows
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD
+from kschedx.rows.refusals import class_rows, refusal_reason, refusal_rows
 
 
 def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:

@@ -19,25 +19,25 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.pod_counts import format_part_of_total, format_pods_would_not
 from kschedx.changes.scenarios.pending_pod import with_autoscaler
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
-from kschedx.diagnosis.explain.autoscaling.simulated import (
+from kschedx.diagnosis.autoscaling.simulated import (
     describe_not_checked,
     why_scale_up_is_unknown,
 )
-from kschedx.diagnosis.explain.resources.shortage import Shortage
-from kschedx.diagnosis.explain.situation import Situation
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.resources.shortage import Shortage
+from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.attachments import AttachedElsewhere
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.needs import NeedKind
-from kschedx.model.cluster.scheduler_names import misspells_default_scheduler
-from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.cluster.scheduling.scheduler_names import misspells_default_scheduler
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.status.needs import NeedKind
+from kschedx.model.cluster.storage.attachments import AttachedElsewhere
+from kschedx.model.cluster.wording.names import relative_name
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.never_tried import SchedulerNotServed
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.pod_limit import room_on_empty_nodes
+from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
     from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
@@ -222,8 +222,8 @@ class NewPods(Record, dict=True):
 
     def _explain_pending(self, pending: PendingPods) -> RiskOrigin:
         from kschedx.changes.detection.new_pods.diagnosed_pod import cause_rows
-        from kschedx.diagnosis.explain.investigation import investigate
-        from kschedx.diagnosis.explain.rejections.all_nodes import Rejections, rejections_of
+        from kschedx.diagnosis.investigation import investigate
+        from kschedx.diagnosis.rejections.all_nodes import Rejections, rejections_of
 
         target = pending.target
         first_pod = pending.first_pod

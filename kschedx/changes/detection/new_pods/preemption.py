@@ -19,16 +19,16 @@ from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import NewPods
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk
-from kschedx.diagnosis.rows.evictions import describe_victims
-from kschedx.diagnosis.rows.naming import Naming
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.effect import BARE_POD, Effect, harmed_effects
 from kschedx.replay.simulate.end_state import read_outcome
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.evictions import describe_victims
+from kschedx.rows.naming import Naming
+from kschedx.rows.row import Label, Row
 
 
 def preempting_pods(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:

@@ -29,12 +29,12 @@ from kschedx.changes.verdicts.risk import (
     attribute_to_object,
     certainty_verb,
 )
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION
-from kschedx.model.cluster.attachments import single_node_volumes_of
-from kschedx.model.cluster.needs import NeedKind
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.status.needs import NeedKind
+from kschedx.model.cluster.storage.attachments import single_node_volumes_of
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.rollout import Rollout
+from kschedx.rows.row import Label, Row
 
 MAX_ROLLOUTS_TOGETHER: Final = 6
 """The most rollouts that are simulated together. With more, the orders of events are too many."""

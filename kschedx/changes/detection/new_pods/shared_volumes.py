@@ -15,16 +15,16 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ClaimSharers, ClaimUsedTwice
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import PodAffinityTerm, PodSpec
 from kschedx.model.api.selectors import IN, NodeSelectorTerm, may_match
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.attachments import is_for_one_node
-from kschedx.model.cluster.claims import named_claims
-from kschedx.model.cluster.ownership import template_of
-from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
+from kschedx.model.cluster.storage.attachments import is_for_one_node
+from kschedx.model.cluster.storage.claims import named_claims
+from kschedx.model.cluster.workloads.ownership import template_of
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 
 class _Conflict(NamedTuple):
@@ -193,7 +193,7 @@ def _is_never_attached(claim: PersistentVolumeClaim, written: Snapshot) -> bool:
     Kubernetes enforces ReadWriteOnce when it attaches a volume. A volume such as an NFS share is
     only mounted, so several nodes can use it anyway.
     """
-    from kschedx.diagnosis.explain.diagnoses.storage.matching import volume_differences
+    from kschedx.diagnosis.diagnoses.storage.matching import volume_differences
 
     volumes = written.all(PersistentVolume).values()
     if claim.spec.volume_name:

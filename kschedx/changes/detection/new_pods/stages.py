@@ -15,7 +15,7 @@ from kschedx.changes.deploy.operated.resource_change import PlannedStage, Resour
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
 from kschedx.changes.verdicts.risk import Doubt, Issue, RiskTopic, origin_of, with_origin_fields
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.rows.row import Label, Row
 
 _STOPPING_TOPICS: Final = {
     RiskTopic.NO_NODE: "unschedulable",

@@ -19,10 +19,10 @@ from kschedx.changes.scenarios.rollout.change import rollables
 from kschedx.changes.scenarios.rollout.report import Competitor, RolloutOutcome
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.rollout import Rollout
+from kschedx.rows.row import Label, Row
 
 
 def taken_room_risks(analysis: NewPodAnalysis) -> Iterator[Risk]:

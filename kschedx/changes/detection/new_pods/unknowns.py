@@ -25,10 +25,10 @@ from kschedx.changes.detection.new_pods.pending import NewPods
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
-from kschedx.model.cluster.missing_facts import missing_fact
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.status.missing_facts import missing_fact
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.requirements import requirements_of

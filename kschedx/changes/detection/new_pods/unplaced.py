@@ -22,9 +22,9 @@ from kschedx.changes.detection.new_pods.pending import NewPods, count_wanted_pod
 from kschedx.changes.detection.pod_counts import format_pods_would_not
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.needs import NeedKind
+from kschedx.model.cluster.status.needs import NeedKind
 from kschedx.replay.simulate import kubelet
+from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
     from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome

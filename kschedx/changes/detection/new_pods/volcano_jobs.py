@@ -10,12 +10,12 @@ from collections.abc import Sequence
 from kschedx.base.record import Record
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
-from kschedx.diagnosis.explain.gangs import GroupExplanation, explain_group
+from kschedx.diagnosis.gangs import GroupExplanation, explain_group
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.volcano import PodGroup, VolcanoJob
-from kschedx.model.cluster.pod_groups import group_of_new_job, pods_of_job, unread_kinds
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.scheduling.pod_groups import group_of_new_job, pods_of_job, unread_kinds
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.scheduler import Ability
 

@@ -17,18 +17,18 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ClaimBeforePods, NeedsLaterWave
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.input.files.hooks import SYNC_WAVE
+from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import named_claims, storage_class_name
-from kschedx.model.cluster.ownership import replicas_of, template_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.storage.claims import named_claims, storage_class_name
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import replicas_of, template_of
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
 from kschedx.model.snapshot.admission.unread_fields import ACCOUNT_ANNOTATION
-from kschedx.model.snapshot.files.hooks import SYNC_WAVE
-from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.kinds import BY_NAME
+from kschedx.rows.row import Label, Row
 
 _CLAIM_KIND: Final = PersistentVolumeClaim.kind_name
 _WAVE_ORDER_ROW: Final = Row(

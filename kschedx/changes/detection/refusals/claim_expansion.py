@@ -8,19 +8,19 @@ pvc` commands that grow the existing claims, or a note on why it cannot give any
 import re
 from typing import Final, NamedTuple
 
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     PersistentVolumeClaimTemplate,
     StorageClass,
 )
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.claims import storage_bytes, storage_class_name
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.storage.claims import storage_bytes, storage_class_name
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import compact_json, kubectl
+from kschedx.model.cluster.wording.printed_commands import compact_json, kubectl
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 
 class ClaimExpansionPlan(NamedTuple):

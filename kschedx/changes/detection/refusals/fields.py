@@ -14,7 +14,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ApplyConflict
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.model.api.validation import InvalidField, ValidationFault
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import BY_NAME
 
 

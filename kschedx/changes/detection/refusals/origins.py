@@ -20,10 +20,10 @@ from kschedx.changes.detection.refusals.fields import (
 )
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Obstacle, RiskTopic
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.validation import InvalidField
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.rows.row import Label, Row
 
 _UNKNOWN_FIELD_ROW: Final = Row(
     Label.WHY, "kubectl and a server-side apply refuse it, and other tools drop the field"

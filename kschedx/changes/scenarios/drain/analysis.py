@@ -26,15 +26,15 @@ from kschedx.changes.scenarios.drain.variants import (
 )
 from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks
 from kschedx.changes.scenarios.summary import assumption_row
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import format_rounded
 from kschedx.model.cluster.mutations.addition import describe_additions
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pools import Pool, pools_of
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.nodes.pools import Pool, pools_of
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import DrainEndState
+from kschedx.rows.row import Label, Row
 
 _FEW_NODES: Final = 2
 """Up to this number of nodes, the verdict does not name their pool."""

@@ -14,10 +14,10 @@ from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainSummary
 from kschedx.changes.scenarios.pods import name_pods, why_not_removed
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_duration, grace_period
-from kschedx.model.cluster.operators import operator_of
+from kschedx.model.cluster.workloads.operators import operator_of
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.rows.row import Label, Row
 
 _REFUSED_PODS: Final = {
     BlockReason.NO_CONTROLLER: "pods without a controller",

@@ -16,11 +16,11 @@ from kschedx.changes.scenarios.drain.operators.reaction import OperatorHold
 from kschedx.changes.scenarios.drain.report import DrainSummary
 from kschedx.changes.scenarios.missing_pods import pod_name, why_pod_stays_pending
 from kschedx.changes.scenarios.pods import describe_unready_pod, name_pods, why_not_removed
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import format_budget_limit, never_allows_eviction
+from kschedx.model.cluster.workloads.budgets import format_budget_limit, never_allows_eviction
 from kschedx.replay.simulate.controllers.disruption import covered_pods, uncountable_pods
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.rows.row import Label, Row
 
 
 def budget_summary(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> DrainSummary:

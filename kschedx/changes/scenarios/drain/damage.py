@@ -14,13 +14,13 @@ from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.changes.scenarios.drain.variants import Blockers, stays_despite_room
 from kschedx.changes.scenarios.pods import name_pods
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_duration, grace_period
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.effect import worst_first
 from kschedx.replay.simulate.end_state import EndState
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome
+from kschedx.rows.row import Label, Row
 
 _LONG_GRACE_SECONDS: Final = 600
 """The shortest grace period for which the answer notes that the drain may take long."""

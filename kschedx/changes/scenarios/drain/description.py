@@ -28,13 +28,13 @@ from kschedx.changes.scenarios.drain.report import (
     DrainRun,
 )
 from kschedx.changes.scenarios.summary import victims_of
-from kschedx.diagnosis.explain.autoscaling.simulated import describe_not_checked
+from kschedx.diagnosis.autoscaling.simulated import describe_not_checked
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import format_budget_limit, never_allows_eviction
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.operators import operator_of
-from kschedx.model.cluster.ownership import KRUISE_DAEMON_SET, Owner, is_one_per_node
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.budgets import format_budget_limit, never_allows_eviction
+from kschedx.model.cluster.workloads.operators import operator_of
+from kschedx.model.cluster.workloads.ownership import KRUISE_DAEMON_SET, Owner, is_one_per_node
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.engine.decision import format_rejection
 from kschedx.replay.simulate.controllers.disruption import covered_pods, uncountable_pods

@@ -9,11 +9,11 @@ from collections.abc import Iterator, Mapping
 from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.missing_pods import why_pod_stays_pending
-from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.rows.refusals import refusal_reason, refusal_rows
+from kschedx.rows.row import Label, Row
 
 
 def pending_rows(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[Row]:

@@ -9,13 +9,13 @@ from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.node_replacement import NodeReturn
 from kschedx.model.api.node import Node
 from kschedx.model.api.storage import PersistentVolume
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.nodes.new_nodes import clone_node, per_node_labels
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE
+from kschedx.model.cluster.storage.claims import (
     bound_volumes,
     satisfies_volume_affinity,
     volume_node_affinity,
 )
-from kschedx.model.cluster.new_nodes import clone_node, per_node_labels
-from kschedx.model.cluster.placement import HOSTNAME, ZONE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.live_pod import LivePod
 

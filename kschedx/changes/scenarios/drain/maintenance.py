@@ -29,15 +29,15 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.selectors import Selector
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.budgets import never_allows_eviction
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.clock import Seconds, Timing
-from kschedx.model.cluster.missing_facts import describe_unseen_pods
-from kschedx.model.cluster.new_nodes import clone_node, per_node_labels, with_network_fault
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.readiness import WorkloadReadiness
-from kschedx.model.cluster.workload import has_failure_on_record
+from kschedx.model.cluster.nodes.new_nodes import clone_node, per_node_labels, with_network_fault
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
+from kschedx.model.cluster.status.readiness import WorkloadReadiness
+from kschedx.model.cluster.workloads.budgets import never_allows_eviction
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.pod_counts import has_failure_on_record
 from kschedx.replay.simulate import nodes
 from kschedx.replay.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.replay.simulate.change import Change, EvictByTaints, Step, Wait

@@ -13,7 +13,7 @@ from kschedx.base.record import Record
 from kschedx.base.words import inflect, join_names
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.readiness import WorkloadReadiness
+from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome, StopCode

@@ -18,13 +18,13 @@ from kschedx.changes.scenarios.drain.maintenance import (
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.scenarios.summary import already_failing_rows, assumption_row
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import UNSCHEDULABLE
-from kschedx.model.cluster.ownership import KRUISE_DAEMON_SET, is_one_per_node
-from kschedx.model.cluster.placement import ZONE, is_tolerated
+from kschedx.model.cluster.scheduling.placement import ZONE, is_tolerated
+from kschedx.model.cluster.workloads.ownership import KRUISE_DAEMON_SET, is_one_per_node
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.simulate.eviction import is_in_phase_pending
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.rows.row import Label, Row
 
 
 def rows_on_remaining_pods(simulated: SimulatedMaintenance) -> Iterator[Row]:

@@ -24,13 +24,13 @@ from kschedx.changes.scenarios.drain.variants import Blockers
 from kschedx.changes.scenarios.drain.webhooks import name_webhooks_and_pods
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.summary import ENDLESS_SUMMARY, preemption_rows, undecided_summary
-from kschedx.diagnosis.rows.losses import loss_rows, lost_data_rows
-from kschedx.diagnosis.rows.naming import Naming
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_duration
-from kschedx.model.cluster.missing_facts import describe_unseen_pods
+from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
 from kschedx.replay.simulate.effect import BARE_POD, Effect, effects_worse_than
 from kschedx.replay.simulate.outcome import DrainEndState
+from kschedx.rows.losses import loss_rows, lost_data_rows
+from kschedx.rows.naming import Naming
+from kschedx.rows.row import Label, Row
 
 _MAX_BUDGETS: Final = 8
 """Maximum number of budgets that are named besides the one that blocks the drain first.

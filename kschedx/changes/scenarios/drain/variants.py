@@ -27,7 +27,7 @@ from kschedx.changes.scenarios.drain.kubectl import (
 from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.placement import ZONE
+from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.disruption import covered_pods
 from kschedx.replay.simulate.live_pod import LivePod

@@ -33,16 +33,16 @@ from kschedx.changes.scenarios.rollout.summary import (
 )
 from kschedx.changes.scenarios.summary import Summary, assumption_row
 from kschedx.changes.verdicts.risk import Doubt
-from kschedx.diagnosis.explain.remark import ignored_fields_sentence
+from kschedx.diagnosis.remark import ignored_fields_sentence
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Scalable
+from kschedx.model.cluster.admission.pod_creation import invalid_resources
 from kschedx.model.cluster.clock import Seconds, format_rounded
 from kschedx.model.cluster.mutations.addition import describe_additions
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.ownership import is_custom_workload
-from kschedx.model.cluster.pod_creation import invalid_resources
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import is_custom_workload
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.replay.engine.scheduler import Scheduler

@@ -15,13 +15,13 @@ from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.diagnosis.explain.evidence import evidence_without_autoscaler
+from kschedx.diagnosis.evidence import evidence_without_autoscaler
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration, grace_period
-from kschedx.model.cluster.daemon_pods import pin_to_node
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.rollbacks import returns_to_running_revision
-from kschedx.model.cluster.scheduler_names import misspells_default_scheduler
+from kschedx.model.cluster.nodes.daemon_pods import pin_to_node
+from kschedx.model.cluster.scheduling.scheduler_names import misspells_default_scheduler
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.rollbacks import returns_to_running_revision
 from kschedx.replay.simulate.autoscaler import current_cluster_view
 from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.controllers.facts import Basis

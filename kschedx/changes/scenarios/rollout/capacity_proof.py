@@ -28,17 +28,17 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.attachments import single_node_volumes_of
-from kschedx.model.cluster.budgets import budget_health
 from kschedx.model.cluster.clock import grace_period
-from kschedx.model.cluster.majority import lacks_majority
-from kschedx.model.cluster.missing_facts import missing_fact
 from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.template_differences import placement_rules
+from kschedx.model.cluster.status.missing_facts import missing_fact
+from kschedx.model.cluster.storage.attachments import single_node_volumes_of
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.budgets import budget_health
+from kschedx.model.cluster.workloads.majority import lacks_majority
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.template_differences import placement_rules
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import FilterResult

@@ -22,10 +22,10 @@ from kschedx.model.api.workloads.workload import (
     REVISION_LABEL,
     Scalable,
 )
-from kschedx.model.cluster.ownership import is_part_of_workload, pods_of
-from kschedx.model.cluster.revisions import revisions_of, with_restart_annotation
-from kschedx.model.cluster.rollbacks import restored_revision
-from kschedx.model.cluster.workload_progress import outdated_pod_keys
+from kschedx.model.cluster.workloads.ownership import is_part_of_workload, pods_of
+from kschedx.model.cluster.workloads.revisions import revisions_of, with_restart_annotation
+from kschedx.model.cluster.workloads.rollbacks import restored_revision
+from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -20,18 +20,18 @@ from kschedx.changes.scenarios.pods import describe_unready_pod, name_pods, why_
 from kschedx.changes.scenarios.rollout.description import format_requests
 from kschedx.changes.scenarios.rollout.report import Competitor, KeyEvent, NewPod, RolloutRun
 from kschedx.changes.scenarios.summary import Summary
-from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.diagnosis.rows.workloads import max_unavailable_row
-from kschedx.model.cluster.attachments import AttachedElsewhere
+from kschedx.model.cluster.admission.quotas import REPLICA_SETS, QuotaRefusal
 from kschedx.model.cluster.clock import format_duration, format_roughly
-from kschedx.model.cluster.daemon_pods import target_node_of
-from kschedx.model.cluster.names import describe_outranking, name_owner, relative_name
-from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal
+from kschedx.model.cluster.nodes.daemon_pods import target_node_of
+from kschedx.model.cluster.storage.attachments import AttachedElsewhere
+from kschedx.model.cluster.wording.names import describe_outranking, name_owner, relative_name
+from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.rollout import SimulatedRollout
+from kschedx.rows.refusals import refusal_reason, refusal_rows
+from kschedx.rows.row import Label, Row
+from kschedx.rows.workloads import max_unavailable_row
 
 _MIN_KEY_EVENTS: Final = 3
 """A shorter timeline is not shown, because it would only repeat the summary."""

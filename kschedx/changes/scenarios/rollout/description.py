@@ -21,13 +21,13 @@ from kschedx.changes.scenarios.rollout.report import (
     Wait,
 )
 from kschedx.changes.scenarios.summary import victims_of
-from kschedx.diagnosis.explain.autoscaling.simulated import describe_not_checked, why_no_new_node
+from kschedx.diagnosis.autoscaling.simulated import describe_not_checked, why_no_new_node
 from kschedx.model.api.quantity import CPU, MEMORY, show_amount
-from kschedx.model.cluster.accounting import Amounts
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.clock import Seconds, format_roughly, format_time
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.quotas import QuotaRefusal
+from kschedx.model.cluster.scheduling.accounting import Amounts
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.engine.decision import format_rejection
 from kschedx.replay.simulate.end_state import EndState
 from kschedx.replay.simulate.events import SimulationEvent

@@ -22,10 +22,10 @@ from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import ONE_PER_NODE, Owner
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import ONE_PER_NODE, Owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.initial_state import InitialState

@@ -13,8 +13,8 @@ from typing import ClassVar
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.model.cluster.ownership import owner_of
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import owner_of
 from kschedx.replay.simulate.controllers.statefulset import stateful_set_revisions
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import SchedulingPolicy, World

@@ -11,11 +11,11 @@ from enum import StrEnum
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import format_count, inflect, join_names
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.names import name_owner, relative_name
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.readiness import WorkloadReadiness
+from kschedx.model.cluster.status.readiness import WorkloadReadiness
+from kschedx.model.cluster.wording.names import name_owner, relative_name
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.facts import StrategyStep
 from kschedx.replay.simulate.outcome import Outcome
 

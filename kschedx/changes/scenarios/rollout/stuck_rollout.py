@@ -19,11 +19,11 @@ from kschedx.changes.scenarios.rollout.report import NewPod, RolloutRun, Undo
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration
-from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.revisions import previous_revision, revision_number
-from kschedx.model.cluster.rollbacks import rolled_back_to
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import previous_revision, revision_number
+from kschedx.model.cluster.workloads.rollbacks import rolled_back_to
 from kschedx.replay.simulate.change import DeletePods, Settle
 from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.replay.simulate.effect import BARE_POD
@@ -32,7 +32,7 @@ from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.world import SchedulingPolicy, World
 
 if TYPE_CHECKING:
-    from kschedx.diagnosis.explain.investigation import Investigation
+    from kschedx.diagnosis.investigation import Investigation
 
 
 class StuckRollout(Record, dict=True):
@@ -53,7 +53,7 @@ class StuckRollout(Record, dict=True):
     @cached_property
     def pending_investigation(self) -> Investigation | None:
         """The analysis of why a new pod stays Pending; None if no new pod does."""
-        from kschedx.diagnosis.explain.investigation import investigate
+        from kschedx.diagnosis.investigation import investigate
 
         live = self.worst.stuck_pod
         if live is None or live.node or live not in self.worst.new_pods:

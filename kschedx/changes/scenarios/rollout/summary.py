@@ -24,18 +24,18 @@ from kschedx.changes.scenarios.summary import (
     preemption_rows,
     undecided_summary,
 )
-from kschedx.diagnosis.rows.effects import has_table
-from kschedx.diagnosis.rows.naming import Naming
-from kschedx.diagnosis.rows.outcomes import Dip, describe_added_nodes
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import PodTemplate
-from kschedx.model.cluster.daemon_pods import describe_misspelled_selector
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.nodes.daemon_pods import describe_misspelled_selector
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.simulate.effect import Effect, harmed_effects
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.rollout import SimulatedRollout
+from kschedx.rows.effects import has_table
+from kschedx.rows.naming import Naming
+from kschedx.rows.outcomes import Dip, describe_added_nodes
+from kschedx.rows.row import Label, Row
 
 
 class RolloutSummarizer(Record, dict=True):

@@ -23,11 +23,11 @@ from kschedx.model.cluster.history.scaling_events import (
     ScalingStep,
     steps_to_current_replicas,
 )
-from kschedx.model.cluster.ownership import is_part_of_workload, pods_of
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.revisions import revisions_of
-from kschedx.model.cluster.scalers import scaler_of
-from kschedx.model.cluster.workload_progress import active_pods
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.ownership import is_part_of_workload, pods_of
+from kschedx.model.cluster.workloads.revisions import revisions_of
+from kschedx.model.cluster.workloads.scalers import scaler_of
+from kschedx.model.cluster.workloads.workload_progress import active_pods
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import writes_in

@@ -18,7 +18,7 @@ from kschedx.model.cluster.history.limits import (
     last_change_of,
 )
 from kschedx.model.cluster.history.scaling_events import SCALING_STEPS_ANNOTATION, scaling_steps
-from kschedx.model.cluster.scaler_measures import SCALER_STATUS, scaler_status_of
+from kschedx.model.cluster.workloads.scaler_measures import SCALER_STATUS, scaler_status_of
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.managed_fields import LATER_WRITES, later_writes_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation

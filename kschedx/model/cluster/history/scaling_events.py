@@ -11,8 +11,8 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import seconds_between
-from kschedx.model.cluster.events import events_of
-from kschedx.model.cluster.revisions import revisions_of
+from kschedx.model.cluster.status.events import events_of
+from kschedx.model.cluster.workloads.revisions import revisions_of
 from kschedx.model.snapshot.events import SCALING
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 

@@ -15,7 +15,7 @@ from kschedx.model.api.meta import Struct
 from kschedx.model.api.pod import Container, Pod, ResourceRequirements
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.template_differences import placement_rules
+from kschedx.model.cluster.workloads.template_differences import placement_rules
 from kschedx.model.snapshot.snapshot import decode_annotation
 
 ADDITIONS_ANNOTATION: Final = "kschedx.io/additions"

@@ -35,7 +35,7 @@ from kschedx.model.cluster.mutations.mutation import (
     with_amount,
     without_label_keys,
 )
-from kschedx.model.cluster.ownership import (
+from kschedx.model.cluster.workloads.ownership import (
     Owner,
     is_one_per_node,
     owner_of,

@@ -30,6 +30,7 @@ from kschedx.model.api.webhooks import (
 )
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.webhooks import namespace_named
 from kschedx.model.cluster.mutations.elsewhere import (
     WebhookEffect,
     mutation_shape,
@@ -37,8 +38,7 @@ from kschedx.model.cluster.mutations.elsewhere import (
 )
 from kschedx.model.cluster.mutations.example import Example, example_workload_of, stored_workload
 from kschedx.model.cluster.mutations.mutation import POD_RULE_LISTS, Mutation, containers_of
-from kschedx.model.cluster.ownership import Owner, owner_of, pods_in_namespace
-from kschedx.model.cluster.webhooks import namespace_named
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, Injector, is_unlisted_switch
 from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -24,7 +24,7 @@ from kschedx.model.cluster.mutations.mutation import (
     is_sidecar_stub,
     with_amount,
 )
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.injectors import (
     INJECTOR_OF,
     INJECTORS,

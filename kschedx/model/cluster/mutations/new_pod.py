@@ -25,13 +25,6 @@ from kschedx.model.api.quantity import CPU, MEMORY, format_exact, is_quantity, s
 from kschedx.model.api.release import Release
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.accounting import (
-    Accounting,
-    pod_limits,
-    pod_requests,
-    to_scheduler_units,
-)
-from kschedx.model.cluster.events import latest_event
 from kschedx.model.cluster.mutations.addition import (
     ADDITIONS_ANNOTATION,
     Addition,
@@ -50,8 +43,15 @@ from kschedx.model.cluster.mutations.mutation import (
 )
 from kschedx.model.cluster.mutations.real_pod import mutation_from_dry_run
 from kschedx.model.cluster.mutations.vertical import autoscaler_of, with_recommendation
-from kschedx.model.cluster.ownership import Owner, template_of
-from kschedx.model.cluster.template_differences import PlacementRule, placement_rules
+from kschedx.model.cluster.scheduling.accounting import (
+    Accounting,
+    pod_limits,
+    pod_requests,
+    to_scheduler_units,
+)
+from kschedx.model.cluster.status.events import latest_event
+from kschedx.model.cluster.workloads.ownership import Owner, template_of
+from kschedx.model.cluster.workloads.template_differences import PlacementRule, placement_rules
 from kschedx.model.ecosystem.injectors import LIMITS, REQUESTS
 from kschedx.model.ecosystem.node_selectors import OPENSHIFT_SELECTOR
 from kschedx.model.snapshot.admission.admit import Admission

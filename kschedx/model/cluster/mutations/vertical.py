@@ -30,7 +30,7 @@ from kschedx.model.cluster.mutations.addition import Addition, AdditionSource
 from kschedx.model.cluster.mutations.example import example_workload_of
 from kschedx.model.cluster.mutations.examples import examples_in
 from kschedx.model.cluster.mutations.mutation import with_amount
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.injectors import LIMITS, REQUESTS
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot, with_annotation

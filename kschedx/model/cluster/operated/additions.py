@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import raised_limits
-from kschedx.model.cluster.placement import HOSTNAME, ZONE
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE
 from kschedx.model.ecosystem.compared_operators import (
     NO_DEFAULT_SPREAD,
     HelperContainer,

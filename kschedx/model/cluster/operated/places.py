@@ -22,7 +22,7 @@ from kschedx.model.snapshot.custom_resources import (
     split_path,
     value_at,
 )
-from kschedx.model.snapshot.files.field_path import FieldPath, Where
+from kschedx.model.snapshot.field_path import FieldPath, Where
 
 _HERE: Final = "@"
 """The start of a path that is relative to a `ResourcePart`, and not to the resource's spec."""

@@ -18,13 +18,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
 
 from kschedx.base.record import Record, replace
+from kschedx.model.api.convert import convert
 from kschedx.model.api.meta import LabelSelector, ObjectMeta
 from kschedx.model.api.pod import PodSpec, PodTemplate
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.operated.additions import PREFERRED, strategic_merge, with_additions
 from kschedx.model.cluster.operated.places import ResourceField, ResourcePart, places_in, places_of
 from kschedx.model.cluster.operated.pod_requests import device_limits, stated_resources
-from kschedx.model.cluster.placement import ZONE
+from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.ecosystem.owner_kind import (
     ANTI_AFFINITY,
     CONTAINERS,
@@ -41,8 +42,7 @@ from kschedx.model.ecosystem.owner_kind import (
 )
 from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.snapshot.custom_resources import CustomResource, value_at
-from kschedx.model.snapshot.files.convert import convert
-from kschedx.model.snapshot.files.field_path import FieldPath, Where
+from kschedx.model.snapshot.field_path import FieldPath, Where
 
 REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 NODE_TERMS: Final = f"{NODE_AFFINITY}.{REQUIRED}.nodeSelectorTerms"

@@ -10,11 +10,11 @@ from collections.abc import Collection
 from typing import Any, Final, Self
 
 from kschedx.base.record import replace
+from kschedx.model.api.convert import WrongTypeError, convert
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.pod_setup import PodSetup, pod_setup_in
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
 START_ANNOTATION: Final = "kschedx.io/start"

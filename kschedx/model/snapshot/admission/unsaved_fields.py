@@ -11,13 +11,13 @@ from typing import Any, Final
 
 import msgspec
 
+from kschedx.model.api.convert import WrongTypeError, convert
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.admission.stored_template import normalize_template
 from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 
 UNSAVED_FIELDS_ANNOTATION: Final = "kschedx.io/unsaved-fields"
 """The annotation in which a snapshot file keeps the digest of a revision."""

@@ -7,7 +7,7 @@ manifests, the facts behind it and the fixes. One problem may affect several obj
 from typing import Final
 
 from kschedx.base.words import as_sentence
-from kschedx.model.snapshot.files.field_path import ManifestField
+from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.output.render import tones
 from kschedx.output.render.html.card import render_card
 from kschedx.output.render.html.markup import Markup, concatenate, tag

@@ -13,8 +13,8 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.words import format_count
-from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
-from kschedx.diagnosis.explain.rejections.blockers import Blocker, NodeResult
+from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
+from kschedx.diagnosis.rejections.blockers import Blocker, NodeResult
 from kschedx.output.render.html.markup import Markup, concatenate, tag
 from kschedx.output.render.html.page import name_list, render_omitted_count, scrollable
 from kschedx.output.reports.explanation import Explanation

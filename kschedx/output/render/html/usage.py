@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
-from kschedx.diagnosis.explain.resources.room import NodeRoom
+from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
+from kschedx.diagnosis.resources.room import NodeRoom
 from kschedx.model.api.quantity import PODS, show_amount
 from kschedx.output.render.html.markup import Markup, concatenate, swatch, tag
 from kschedx.output.render.html.page import name_list, render_omitted_count, section

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.words import format_count, join_few_names
-from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.rejections.node_report import PodOnNode
-from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
+from kschedx.diagnosis.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.rejections.node_report import PodOnNode
+from kschedx.diagnosis.reported.recorded import RecordedMessage
 from kschedx.model.api.quantity import show_amount
 from kschedx.output.render import why_tones
 from kschedx.output.render.html.card import render_card, render_what_to_do

@@ -9,7 +9,6 @@ from collections.abc import Iterator
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     statement_for_fix,
@@ -18,6 +17,7 @@ from kschedx.output.render.statements.statement import (
 )
 from kschedx.output.reports.cards.check import problem_card
 from kschedx.output.reports.check import CheckReport, Problem
+from kschedx.rows.row import Label, Row
 
 
 def check_statements(report: CheckReport) -> Iterator[BriefStatement]:

@@ -14,13 +14,13 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count
-from kschedx.diagnosis.explain.leads.certainty import Certainty
-from kschedx.diagnosis.explain.leads.lead import Lead
-from kschedx.diagnosis.explain.topic import Topic
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.statements import Origin, StatementKind
+from kschedx.diagnosis.leads.certainty import Certainty
+from kschedx.diagnosis.leads.lead import Lead
+from kschedx.diagnosis.topic import Topic
+from kschedx.model.cluster.wording.statements import Origin, StatementKind
 from kschedx.output.render.statements.statement import BriefStatement, as_fallback, row_statement
 from kschedx.output.reports.explanation import Explanation, ReportedDiagnosis
+from kschedx.rows.row import Label, Row
 
 RowStatements = Iterator[tuple[Row, BriefStatement]]
 """Pairs of a row and its statement. If a row occurs again, the later statement is used."""

@@ -10,8 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.words import join_names
-from kschedx.diagnosis.explain.topic import Topic
-from kschedx.diagnosis.rows.row import Label
+from kschedx.diagnosis.topic import Topic
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     as_fallback,
@@ -22,6 +21,7 @@ from kschedx.output.render.statements.statement import (
 )
 from kschedx.output.reports.cards.preempt import preempt_card
 from kschedx.output.reports.preempt import PreemptReport
+from kschedx.rows.row import Label
 
 _MAX_CANDIDATES: Final = 6
 _PROOF_BY_TOPIC: Final = {

@@ -13,7 +13,6 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     as_fallback,
@@ -34,6 +33,7 @@ from kschedx.output.reports.simulation import is_warning
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 from kschedx.output.reports.what_if import NodeCaseList, WhatIfReport
 from kschedx.replay.simulate.effect import Effect
+from kschedx.rows.row import Label, Row
 
 _MAX_RISKS: Final = 8
 

@@ -11,12 +11,12 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.explain.topic import TopicParagraph
-from kschedx.diagnosis.rows.effects import effect_sentence
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.statements import Origin, StatementKind
+from kschedx.diagnosis.topic import TopicParagraph
+from kschedx.model.cluster.wording.statements import Origin, StatementKind
 from kschedx.output.reports.cards.card import Card, WhatToDo
 from kschedx.replay.simulate.effect import Effect
+from kschedx.rows.effects import effect_sentence
+from kschedx.rows.row import Label, Row
 
 _COMMAND_LABELS: Final = (Label.RUN, Label.CHECK)
 """The labels of the rows in which a fix has its commands."""

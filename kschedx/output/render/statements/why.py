@@ -14,10 +14,9 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names, join_names
-from kschedx.diagnosis.explain.rejections.node_report import PodOnNode
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.statements import StatementKind
+from kschedx.diagnosis.rejections.node_report import PodOnNode
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.wording.statements import StatementKind
 from kschedx.output.render.statements.pod import (
     RowStatements,
     diagnosis_row_statements,
@@ -41,6 +40,7 @@ from kschedx.output.reports.cards.why_rows import other_pod_rows, workload_rows
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport, workload_headline
+from kschedx.rows.row import Label, Row
 
 _MAX_REPORTS: Final = 3
 """Maximum number of statements for the messages that nearby objects report."""

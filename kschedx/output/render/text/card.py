@@ -16,16 +16,16 @@ from typing import Final
 from kschedx.advice.commands.run_rows import is_one_line
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.effects import HEADINGS, EffectLine, EffectTable
-from kschedx.diagnosis.rows.row import Label, Row, Usage
-from kschedx.diagnosis.rows.victim_table import VICTIM_HEADINGS, VictimTable
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import with_source_options
+from kschedx.model.cluster.wording.printed_commands import with_source_options
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.settled import Settled
+from kschedx.rows.effects import HEADINGS, EffectLine, EffectTable
+from kschedx.rows.row import Label, Row, Usage
+from kschedx.rows.victim_table import VICTIM_HEADINGS, VictimTable
 
 _MAX_LINES: Final = 36
 """The height that a card should not exceed. The later fixes of a taller card are shortened."""

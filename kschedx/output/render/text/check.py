@@ -17,7 +17,7 @@ from rich.cells import cell_len
 from kschedx.base.words import as_sentence, join_few_names, join_names
 from kschedx.changes.verdicts.assumption import assumption_rows
 from kschedx.findings.findings import Severity
-from kschedx.model.snapshot.files.field_path import ManifestField
+from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.output.render import tones
 from kschedx.output.render.text.card import (
     shorten_to_one_screen,

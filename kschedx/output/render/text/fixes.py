@@ -10,12 +10,12 @@ from itertools import groupby
 from typing import Final
 
 from kschedx.advice.fix import Fix
-from kschedx.diagnosis.rows.row import Label
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import with_source_options
+from kschedx.model.cluster.wording.printed_commands import with_source_options
 from kschedx.output.render.text.page import PIPE_WIDTH, wrap
+from kschedx.rows.row import Label
 
 _COMMENT_WIDTH: Final = PIPE_WIDTH - len("# ")
 """The width of the text in a comment line."""

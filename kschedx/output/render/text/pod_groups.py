@@ -9,7 +9,7 @@ from typing import Final
 from rich.text import Text
 
 from kschedx.base.words import format_count, inflect
-from kschedx.diagnosis.explain.gangs import GroupExplanation
+from kschedx.diagnosis.gangs import GroupExplanation
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Page, Style, new_table, write_omitted_count
 from kschedx.output.render.text.queues import write_queue_resources

@@ -8,7 +8,7 @@ how it compares them.
 from typing import Final
 
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.explain.forecasts.if_pods_leave import Victim
+from kschedx.diagnosis.forecasts.if_pods_leave import Victim
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Page, Style, new_table, write_omitted_count, write_rows
 from kschedx.output.reports.cards.preempt import preempt_card

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.base.words import format_count, join_few_names
-from kschedx.diagnosis.explain.rejections.funnel_rows import ClosestNode, FunnelRow
+from kschedx.diagnosis.rejections.funnel_rows import ClosestNode, FunnelRow
 from kschedx.output.render.text.card import render_card, write_card, write_what_to_do
 from kschedx.output.render.text.page import (
     PIPE_WIDTH,

@@ -12,11 +12,11 @@ from rich.table import Table
 from rich.text import Text
 
 from kschedx.base.words import Paragraph, format_count, inflect, join_names
-from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
-from kschedx.diagnosis.explain.rejections.blockers import Blocker, Combination
-from kschedx.diagnosis.explain.rejections.node_report import PodOnNode
-from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
+from kschedx.diagnosis.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
+from kschedx.diagnosis.rejections.blockers import Blocker, Combination
+from kschedx.diagnosis.rejections.node_report import PodOnNode
+from kschedx.diagnosis.reported.recorded import RecordedMessage
 from kschedx.model.api.quantity import show_amount
 from kschedx.output.render import why_tones
 from kschedx.output.render.text.page import Page, new_table, write_omitted_count

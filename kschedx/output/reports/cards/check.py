@@ -10,10 +10,10 @@ from typing import Final
 
 from kschedx.advice.fixes import Fixes
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.rows.row import Label
 from kschedx.findings.findings import Severity
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
 from kschedx.output.reports.check import Problem
+from kschedx.rows.row import Label
 
 _TONES: Final = {
     Severity.ERROR: Tone.WRONG,

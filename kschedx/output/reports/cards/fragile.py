@@ -16,10 +16,10 @@ from typing import Final
 from kschedx.base.words import format_count, join_all, join_few_names
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import certainty_verb
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_rounded
 from kschedx.output.reports.cards.card import CardEntry
 from kschedx.output.reports.what_if import FragileWorkload, NodeCase, NodeCaseList
+from kschedx.rows.row import Label, Row
 
 _MAX_NAMES: Final = 6
 """The number of workloads that a shared line names."""

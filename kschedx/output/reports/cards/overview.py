@@ -14,12 +14,12 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all, join_few_names
-from kschedx.diagnosis.explain.history.change import RecentChange
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.history.change import RecentChange
 from kschedx.model.cluster.clock import format_roughly
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.cards.card import CardEntry
 from kschedx.output.reports.overview import OverviewRow
+from kschedx.rows.row import Label, Row
 
 _MAX_HEIGHT: Final = 19
 """The number of lines for all entries. Heights are estimates that ignore wrapped lines."""

@@ -7,7 +7,7 @@ Its "tone" gives the verdict its colour.
 from typing import Final
 
 from kschedx.base.words import format_count
-from kschedx.diagnosis.explain.gangs import GroupState
+from kschedx.diagnosis.gangs import GroupState
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, Tone, WhatToDo
 from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
 

@@ -11,9 +11,9 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.base.words import MAX_NAMES_LISTED, inflect, join_all
-from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
 from kschedx.output.reports.preempt import PreemptReport
+from kschedx.rows.row import Label, Row, in_label_order
 
 
 def preempt_card(report: PreemptReport) -> Card:

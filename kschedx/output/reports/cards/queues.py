@@ -4,9 +4,9 @@ A "card" is an answer as people read it, in any output format. This one has only
 sentences and the notes. The renderer puts the tables of the queues between them.
 """
 
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.cards.card import Card, Tone
 from kschedx.output.reports.queues import QueuesReport
+from kschedx.rows.row import Label, Row
 
 
 def queues_card(report: QueuesReport) -> Card:

@@ -14,14 +14,14 @@ from kschedx.advice.fixes import Fixes
 from kschedx.base.words import inflect, join_all, join_few_names
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import if_doubts_are_harmless
-from kschedx.diagnosis.rows.effects import effect_table
-from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.cluster.clock import format_duration
-from kschedx.model.cluster.printed_commands import kschedx
+from kschedx.model.cluster.wording.printed_commands import kschedx
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.cards.simulation import tone_of
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.replay.simulate.effect import harmed_effects
+from kschedx.rows.effects import effect_table
+from kschedx.rows.row import Label, Row, in_label_order
 
 _MAX_ENTRIES: Final = 8
 

@@ -7,13 +7,13 @@ a verdict, labelled facts, a table of the effects on Ready pods, and fixes.
 
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.effects import effect_table
 from kschedx.output.reports.cards.card import Card, WhatToDo
 from kschedx.output.reports.cards.drain import drain_card
 from kschedx.output.reports.cards.fragile import fragile_entries
 from kschedx.output.reports.cards.simulation import tone_of
 from kschedx.output.reports.cards.upgrade import rollout_card
 from kschedx.output.reports.what_if import NodeCaseList, ScriptReport, WhatIfReport
+from kschedx.rows.effects import effect_table
 
 
 def what_if_card(report: WhatIfReport, *, details: bool = False) -> Card:

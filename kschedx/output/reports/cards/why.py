@@ -15,9 +15,7 @@ from typing import Final
 
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.situation import Situation
-from kschedx.diagnosis.rows.effects import effect_table
-from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card, in_label_order
+from kschedx.diagnosis.situation import Situation
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.cards.card import Card, NextQuestion, Tone, WhatToDo
 from kschedx.output.reports.cards.overview import overview_entries
@@ -25,6 +23,8 @@ from kschedx.output.reports.cards.why_rows import doubt_rows, other_pod_rows, wo
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport, workload_headline
+from kschedx.rows.effects import effect_table
+from kschedx.rows.row import Label, Row, fit_rows_to_card, in_label_order
 
 AnyExplanation = AdmissionExplanation | Explanation | ExplainedWorkload
 """What a card can be about: a job that waits for Kueue, pods, or a workload itself."""

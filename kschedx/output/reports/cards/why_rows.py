@@ -11,14 +11,14 @@ from typing import Final
 from kschedx.advice.commands.run_rows import command_rows, is_one_line
 from kschedx.advice.fixes import Fixes
 from kschedx.base.words import format_count, inflect, join_few_names
-from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
-from kschedx.diagnosis.explain.situation import FITS_NO_NODE
-from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.ownership import pod_owner_kind
-from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.diagnosis.reported.agreement import AgreementStatus
+from kschedx.diagnosis.situation import FITS_NO_NODE
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.workloads.ownership import pod_owner_kind
 from kschedx.output.reports.cards.overview import fix_rows
 from kschedx.output.reports.explanation import ExplainedWorkload
 from kschedx.output.reports.why import WhyReport
+from kschedx.rows.row import Label, Row
 
 _CODES_ABOUT_PODS: Final = ("has-pending-pods", "pods-not-ready", "rollout-held")
 """The codes of a workload's diagnoses that add little to the diagnoses of its Pending pods."""

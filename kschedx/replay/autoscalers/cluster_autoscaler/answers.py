@@ -19,11 +19,11 @@ from kschedx.base.overlay import changed_keys
 from kschedx.base.record import cached_property, replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import age_of
-from kschedx.model.cluster.needs import RETRY_SECONDS
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pools import autoscaler_status
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.pools import autoscaler_status
+from kschedx.model.cluster.status.needs import RETRY_SECONDS
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER
 from kschedx.model.snapshot.group_members import group_creator
 from kschedx.replay.autoscalers.autoscaler import AddedNode, Autoscaler

@@ -14,8 +14,8 @@ from fractions import Fraction
 
 from kschedx.base.record import Record
 from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount
-from kschedx.model.cluster.placement import HOSTNAME
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.autoscalers.cluster_autoscaler.packing import Packing
 from kschedx.replay.autoscalers.cluster_autoscaler.pods import EqualPods
 from kschedx.replay.autoscalers.cluster_autoscaler.templates import Template

@@ -13,8 +13,8 @@ from kschedx.model.api.event import Event
 from kschedx.model.api.node import NO_SCHEDULE, Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import IN, NodeSelectorRequirement
-from kschedx.model.cluster.claims import bound_volumes
-from kschedx.model.cluster.placement import is_zone_label, untolerated_taints
+from kschedx.model.cluster.scheduling.placement import is_zone_label, untolerated_taints
+from kschedx.model.cluster.storage.claims import bound_volumes
 from kschedx.model.ecosystem.event_phrases import TAINT_IN_EVENT
 from kschedx.model.ecosystem.node_kinds import POOL_LABELS
 from kschedx.model.snapshot.group_members import may_have_label

@@ -19,11 +19,11 @@ from kschedx.model.api.cluster_autoscaler import BackoffInfo, NodeGroupStatus
 from kschedx.model.api.node import SIMULATED_FAILURE_CONDITION
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.cluster.clock import age_of
-from kschedx.model.cluster.needs import GIVE_UP_SECONDS
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.pools import autoscaler_status
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.pools import autoscaler_status
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.status.needs import GIVE_UP_SECONDS
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.ecosystem.node_groups import has_too_many_unready, zonal_name
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS
 from kschedx.model.snapshot.group_members import (

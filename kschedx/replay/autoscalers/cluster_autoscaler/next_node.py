@@ -14,8 +14,12 @@ from contextlib import suppress
 from functools import cache
 
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import RequiredNodeAffinity, is_zone_label, untolerated_taints
+from kschedx.model.cluster.scheduling.placement import (
+    RequiredNodeAffinity,
+    is_zone_label,
+    untolerated_taints,
+)
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.autoscalers.cluster_autoscaler.empty_groups import why_unusable
 from kschedx.replay.autoscalers.cluster_autoscaler.groups import NodeGroup
 from kschedx.replay.autoscalers.cluster_autoscaler.packing import Packing

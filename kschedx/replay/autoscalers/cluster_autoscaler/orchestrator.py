@@ -21,7 +21,7 @@ from typing import Final, TypeVar
 from kschedx.base.record import Record, cached_property
 from kschedx.base.work import extra_work_limit
 from kschedx.model.api.quantity import CPU, MEMORY
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.autoscalers.cluster_autoscaler.binpacking import (
     ScaleUpOption,
     estimate_scale_up,

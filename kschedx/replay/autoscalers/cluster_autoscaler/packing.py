@@ -20,10 +20,10 @@ from typing import Self
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import CPU, MEMORY
-from kschedx.model.cluster.new_nodes import copy_driver_objects
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.new_nodes import copy_driver_objects
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.autoscalers.cluster_autoscaler.pods import EqualPods
 from kschedx.replay.autoscalers.cluster_autoscaler.templates import Template
 from kschedx.replay.engine.rules import Rules

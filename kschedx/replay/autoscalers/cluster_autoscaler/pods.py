@@ -15,9 +15,9 @@ from kschedx.base.durations import parse_nanoseconds
 from kschedx.base.record import Record
 from kschedx.model.api.cluster_autoscaler import SCALE_UP_DELAY_ANNOTATION
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.ecosystem.node_groups import EXPENDABLE_PRIORITY_CUTOFF
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import IGNORES_DAEMON_PODS

@@ -21,14 +21,14 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.workloads.daemonset import DaemonSet
-from kschedx.model.cluster.daemon_pods import DaemonNodeFilter, initial_pods_of_node
-from kschedx.model.cluster.new_nodes import clone_node, per_node_labels, permanent_taints
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import Owner, is_one_per_node, owner_of
-from kschedx.model.cluster.placement import HOSTNAME, ZONE, is_zone_label
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pools import autoscaler_status_config_map
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.nodes.daemon_pods import DaemonNodeFilter, initial_pods_of_node
+from kschedx.model.cluster.nodes.new_nodes import clone_node, per_node_labels, permanent_taints
+from kschedx.model.cluster.nodes.pools import autoscaler_status_config_map
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE, is_zone_label
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, owner_of
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.model.ecosystem.node_groups import NODE_GROUP_LABEL, PROPOSED_GROUP_PREFIX
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS

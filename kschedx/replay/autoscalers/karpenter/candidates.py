@@ -17,7 +17,7 @@ from kschedx.model.api.selectors import (
     parse_label_selector,
 )
 from kschedx.model.cluster.clock import calendar_at_latest_time
-from kschedx.model.cluster.disruption_marks import forbids_disruption
+from kschedx.model.cluster.nodes.disruption_marks import forbids_disruption
 from kschedx.model.ecosystem.eviction_marks import DO_NOT_DISRUPT
 from kschedx.model.ecosystem.karpenter import (
     PROVIDERS,

@@ -18,7 +18,7 @@ from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Affinity, NodeAffinity, Pod
 from kschedx.model.api.workloads.daemonset import DaemonSet
-from kschedx.model.cluster.ownership import workload_kind
+from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.ecosystem.karpenter import well_known_labels
 from kschedx.model.snapshot.admission.defaults import default_requests_to_limits
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -28,8 +28,8 @@ from kschedx.model.api.meta import Condition
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import NOT_IN
 from kschedx.model.cluster.clock import Calendar, age_of
-from kschedx.model.cluster.events import ReportedMessage, events_of, latest_event
-from kschedx.model.cluster.needs import GIVE_UP_SECONDS
+from kschedx.model.cluster.status.events import ReportedMessage, events_of, latest_event
+from kschedx.model.cluster.status.needs import GIVE_UP_SECONDS
 from kschedx.model.ecosystem.event_phrases import NO_CAPACITY, NO_TYPES, NOMINATED, Meaning
 from kschedx.model.ecosystem.karpenter import CAPACITY_TYPE, NODE_POOL, ON_DEMAND, SPOT
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -19,7 +19,7 @@ from kschedx.base.record import Record
 from kschedx.model.api import karpenter as api
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY
-from kschedx.model.cluster.accounting import to_thousandths
+from kschedx.model.cluster.scheduling.accounting import to_thousandths
 from kschedx.model.ecosystem.karpenter import (
     CAPACITY_TYPE,
     CORE_LABELS,

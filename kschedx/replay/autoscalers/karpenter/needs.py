@@ -18,7 +18,7 @@ from kschedx.model.api.karpenter import FlexibleRequirement, NodePool
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY
 from kschedx.model.api.selectors import IN, LESS_THAN
-from kschedx.model.cluster.accounting import to_thousandths
+from kschedx.model.cluster.scheduling.accounting import to_thousandths
 from kschedx.model.ecosystem.karpenter import (
     ADJUSTABLE_LABELS,
     CAPACITY_TYPE,

@@ -27,7 +27,7 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.karpenter import NodeClaim, NodePool
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY
-from kschedx.model.cluster.accounting import to_thousandths
+from kschedx.model.cluster.scheduling.accounting import to_thousandths
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter import candidates, room

@@ -15,7 +15,7 @@ from typing import Final
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.model.api.node import PREFER_NO_SCHEDULE
 from kschedx.model.api.pod import Affinity, Pod, PodAffinity, Toleration
-from kschedx.model.cluster.pod_view import replica_key, spec_text
+from kschedx.model.cluster.views.pod_view import replica_key, spec_text
 from kschedx.replay.autoscalers.karpenter.requirements import Requirements, requirements_of_pod
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 

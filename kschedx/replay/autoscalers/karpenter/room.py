@@ -14,7 +14,7 @@ from kschedx.base.caching import cached_by_identity
 from kschedx.model.api import quantity
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.accounting import Accounting, pod_requests
+from kschedx.model.cluster.scheduling.accounting import Accounting, pod_requests
 
 NODES: Final = "nodes"
 """The name of the pseudo-resource by which a NodePool limits its number of nodes."""

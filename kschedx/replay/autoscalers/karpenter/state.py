@@ -17,7 +17,7 @@ from kschedx.model.api.meta import StringMap
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, Node, Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU
-from kschedx.model.cluster.accounting import to_thousandths
+from kschedx.model.cluster.scheduling.accounting import to_thousandths
 from kschedx.model.ecosystem.karpenter import HOSTNAME, INITIALIZED, REGISTERED
 from kschedx.replay.autoscalers.karpenter import room
 from kschedx.replay.autoscalers.karpenter.requirements import (

@@ -22,7 +22,7 @@ from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, PodAffinityTerm, TopologySpreadConstraint
 from kschedx.model.api.selectors import IN, parse_label_selector
-from kschedx.model.cluster.pod_view import replica_key
+from kschedx.model.cluster.views.pod_view import replica_key
 from kschedx.model.ecosystem.karpenter import HOSTNAME
 from kschedx.replay.autoscalers.karpenter.census import TopologyCensus
 from kschedx.replay.autoscalers.karpenter.cluster_state import StateNodes

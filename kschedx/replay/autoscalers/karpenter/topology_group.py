@@ -23,7 +23,7 @@ from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, Toleration, TopologySpreadConstraint
 from kschedx.model.api.selectors import NOTHING, Selector, SelectorError, parse_label_selector
-from kschedx.model.cluster.placement import is_tolerated
+from kschedx.model.cluster.scheduling.placement import is_tolerated
 from kschedx.model.ecosystem.karpenter import HOSTNAME
 from kschedx.replay.autoscalers.karpenter.compatibility import meets_requirements
 from kschedx.replay.autoscalers.karpenter.requirements import (

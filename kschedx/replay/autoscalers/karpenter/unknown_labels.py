@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.model.api.node import Node
 from kschedx.model.api.selectors import EXISTS
-from kschedx.model.cluster.placement import REGION
+from kschedx.model.cluster.scheduling.placement import REGION
 from kschedx.model.ecosystem.karpenter import (
     CORE_LABELS,
     INSTANCE_TYPE,

@@ -3,7 +3,7 @@
 For example, Karpenter ignores a pod whose PersistentVolumeClaim does not exist, and
 `pod_validation_error` returns its message about that. Answers may quote these texts. Do not reword
 them: the tests in `tests/judges/karpenter` compare them with those of the real program. kschedx's
-own wording is in `kschedx.diagnosis.explain.autoscaling`.
+own wording is in `kschedx.diagnosis.autoscaling`.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/provisioner.go Validate,
 pkg/controllers/provisioning/scheduling/{nodeclaim,scheduler,topologygroup,volumetopology}.go,

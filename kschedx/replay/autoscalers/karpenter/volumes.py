@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import claim_name
+from kschedx.model.cluster.storage.claims import claim_name
 from kschedx.model.ecosystem.karpenter import HOSTNAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible

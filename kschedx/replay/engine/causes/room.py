@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.base.words import format_count
 from kschedx.model.api.quantity import format_amounts
 from kschedx.model.api.storage import READ_WRITE_ONCE_POD
-from kschedx.model.cluster.host_ports import EVERY_ADDRESS
+from kschedx.model.cluster.scheduling.host_ports import EVERY_ADDRESS
 from kschedx.replay.engine.causes.cause import UNRESOLVABLE, UNSCHEDULABLE, Cause, FilterResult
 
 

@@ -18,7 +18,13 @@ from kschedx.model.api.pod import Volume
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import IN, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeSpec
-from kschedx.model.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE, ZONE_SEPARATOR
+from kschedx.model.cluster.scheduling.placement import (
+    BETA_REGION,
+    BETA_ZONE,
+    REGION,
+    ZONE,
+    ZONE_SEPARATOR,
+)
 
 MIGRATED_PLUGINS: Final = "storage.alpha.kubernetes.io/migrated-plugins"
 """The CSINode annotation that lists the in-tree plugins migrated on the node."""

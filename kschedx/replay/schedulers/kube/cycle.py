@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, Final
 from kschedx.base.record import replace
 from kschedx.model.api.optional import DEVICE_CLASS
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.pod_view import PodView, spec_text
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView, spec_text
 from kschedx.replay.engine.attempt import Attempt, Preemption, top_scorers
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.causes.never_tried import SchedulerNotServed

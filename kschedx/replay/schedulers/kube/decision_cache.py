@@ -19,10 +19,10 @@ from kschedx.base.record import Record, replace
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.pod_view import PodView, spec_text
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView, spec_text
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Preemption, top_scorers
 from kschedx.replay.engine.decision import Decision, decision_of

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Final
 from kschedx.base.record import Record
 from kschedx.model.api.optional import DEVICE_CLASS, DEVICE_CLASS_RESOURCE_PREFIX
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import is_extended_resource
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import is_extended_resource
+from kschedx.model.cluster.views.cluster_view import ClusterView
 
 if TYPE_CHECKING:
     from kschedx.model.api.devices import DeviceClass

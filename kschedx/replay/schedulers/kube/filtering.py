@@ -20,10 +20,10 @@ from typing import TYPE_CHECKING, Any
 from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.quantity import wrap_int64
-from kschedx.model.cluster.indexes import PodsByNode
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.indexes import PodsByNode
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, NotModelled
 from kschedx.replay.engine.causes.placement import ExcludedByPreFilter
 from kschedx.replay.engine.plugin import SKIP, CycleError, FilterPlugin, NodeFilter, Prepared

@@ -22,11 +22,11 @@ from kschedx.base.work import Units, charge_work
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.cluster.budgets import index_budgets_by_namespace
 from kschedx.model.cluster.clock import start_time_in_seconds
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.budgets import index_budgets_by_namespace
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Preemption, PreemptionCandidate
 from kschedx.replay.engine.candidates import (

@@ -18,7 +18,7 @@ from typing import Any, Final
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.plugin_args import DefaultPreemptionArgs, invalid_args_error, read_args
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import UNKNOWN_SCORING
 from kschedx.replay.engine.plugin import FilterPlugin, PreEnqueuePlugin, Reads, ScorePlugin
 from kschedx.replay.schedulers.kube.configuration import KubeBasedName, PluginSet, ProfileSpec

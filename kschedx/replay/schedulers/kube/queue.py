@@ -18,7 +18,7 @@ from typing import ClassVar, Final
 from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
 from kschedx.replay.schedulers.kube.queueing_hints import (
     ALWAYS_REQUEUE,

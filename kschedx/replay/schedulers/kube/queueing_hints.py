@@ -22,12 +22,12 @@ from typing import Final
 from kschedx.model.api.node import Node
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import NOTHING
-from kschedx.model.cluster.accounting import is_extended_resource
-from kschedx.model.cluster.affinity import AffinityTerm
-from kschedx.model.cluster.host_ports import HostPorts
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.accounting import is_extended_resource
+from kschedx.model.cluster.scheduling.affinity import AffinityTerm
+from kschedx.model.cluster.scheduling.host_ports import HostPorts
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.queue import NodeEvent, PodChangeKind, PodEvent
 from kschedx.replay.schedulers.kube.csi_migration import plugin_of
 from kschedx.replay.schedulers.kube.plugins.volume_restrictions import claim_names

@@ -21,9 +21,9 @@ from typing import Final
 from kschedx.base.overlay import changed_keys
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import PreemptionCandidate
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.decision import Decision, sort_by_count

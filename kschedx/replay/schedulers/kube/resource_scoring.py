@@ -23,14 +23,14 @@ from kschedx.model.api.plugin_args import (
 )
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import (
+from kschedx.model.cluster.scheduling.accounting import (
     SCORING_DEFAULTS,
     is_scalar_resource,
     is_tracked_resource,
     pod_requests,
 )
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.plugin import MAX_NODE_SCORE
 from kschedx.replay.schedulers.shared.utilization import UtilizationShape
 

@@ -14,9 +14,9 @@ from functools import lru_cache
 from typing import Any, Final
 
 from kschedx.base.work import Units, charge_work
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import Scores
 from kschedx.replay.engine.plugin import MAX_NODE_SCORE, CycleError, ScorePlugin
 from kschedx.replay.schedulers.kube.profile import Profile

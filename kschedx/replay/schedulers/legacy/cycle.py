@@ -12,10 +12,10 @@ Differences: if several nodes have the best score, all are reported; upstream ta
 from collections.abc import Mapping, Sequence
 
 from kschedx.base.record import replace
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import Attempt, Preemption, Scores, top_scorers
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.causes.never_tried import SchedulerNotServed

@@ -28,7 +28,7 @@ from kschedx.model.api.scheduler_policy import (
     invalid_policy_error,
     read_policy,
 )
-from kschedx.model.cluster.accounting import is_extended_resource
+from kschedx.model.cluster.scheduling.accounting import is_extended_resource
 from kschedx.replay.engine.plugin import FilterPlugin
 from kschedx.replay.schedulers.legacy.predicates.claims import CheckVolumeBinding
 from kschedx.replay.schedulers.legacy.predicates.disks import (

@@ -18,10 +18,10 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import index_budgets_by_namespace
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.budgets import index_budgets_by_namespace
 from kschedx.replay.engine.attempt import Preemption, PreemptionCandidate
 from kschedx.replay.engine.candidates import (
     COMMON_CRITERIA,

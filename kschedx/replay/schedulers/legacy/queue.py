@@ -11,7 +11,7 @@ import math
 from collections.abc import Collection, Iterable
 from typing import ClassVar
 
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.queue import NodeEvent, PodChangeKind, PodEvent, QueuedPod, Seconds
 from kschedx.replay.schedulers.legacy.predicates.match_inter_pod_affinity import term_selects_pod
 from kschedx.replay.schedulers.shared.priority_queue import PriorityQueue

@@ -13,9 +13,9 @@ claim, the scheduler says nothing about the nodes.
 from collections.abc import Collection, Iterable
 
 from kschedx.base.record import replace
-from kschedx.model.cluster.indexes import PodsByNode
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.indexes import PodsByNode
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, NotModelled
 from kschedx.replay.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
 from kschedx.replay.engine.traces import NodeTrace, PluginResult

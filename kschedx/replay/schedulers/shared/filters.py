@@ -14,10 +14,10 @@ from typing import Final
 
 from kschedx.model.api.pod import RBDVolume, Volume
 from kschedx.model.api.selectors import IN, NodeTerm, matches_any_term
-from kschedx.model.cluster.host_ports import HostPort, HostPorts
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import RequiredNodeAffinity
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.host_ports import HostPort, HostPorts
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.replay.engine.causes.room import DiskInUse, HostPortTaken
 

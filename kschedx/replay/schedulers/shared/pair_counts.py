@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Generic, NamedTuple, TypeVar
 
 from kschedx.base.record import Record, field
-from kschedx.model.cluster.affinity import AffinityTerm
+from kschedx.model.cluster.scheduling.affinity import AffinityTerm
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict, RepelledByPod
 

@@ -20,9 +20,9 @@ from contextlib import suppress
 from typing import Any, Self
 
 from kschedx.base.work import Units, charge_work
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import (
     FITS,
     NOT_CHECKED,

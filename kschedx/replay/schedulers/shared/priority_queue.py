@@ -19,7 +19,7 @@ from operator import itemgetter
 from typing import ClassVar, Final
 
 from kschedx.base.record import replace
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.queue import (
     NodeEvent,
     PodEvent,

@@ -17,11 +17,11 @@ from typing import Any, Final
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field
 from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.model.api.convert import BOOLEAN_WORDS
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.optional import VOLCANO_CONFIG_MAP
 from kschedx.model.api.release import parse_release
 from kschedx.model.api.volcano import ACTIONS, PLUGINS
-from kschedx.model.snapshot.files.convert import BOOLEAN_WORDS
 from kschedx.model.snapshot.volcano_settings import configured_text
 from kschedx.replay.schedulers.shared.configuration import (
     ConfigurationError,
@@ -223,7 +223,7 @@ def parse_configuration(
 def parse_text(text: str, source: str = "scheduler configuration") -> VolcanoConfiguration:
     """Parse a configuration from YAML text. Empty text gives the default. Raises KschedxError."""
     # Not at the top: every simulation imports this module, and PyYAML loads slowly.
-    from kschedx.model.snapshot.files.yaml_values import documents
+    from kschedx.model.snapshot.yaml_values import documents
 
     values = [document.value for document in documents(text, source) if document.value is not None]
     if not values:

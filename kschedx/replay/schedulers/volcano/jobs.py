@@ -17,8 +17,8 @@ from kschedx.base.record import Record
 from kschedx.model.api.pod import FAILED, SUCCEEDED
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.volcano import GROUP_ANNOTATION, TASK_ANNOTATION, PodGroup
-from kschedx.model.cluster.accounting import pod_requests
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.accounting import pod_requests
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.schedulers.volcano.resources import Resources
 
 PREEMPTABLE_KEY: Final = "volcano.sh/preemptable"

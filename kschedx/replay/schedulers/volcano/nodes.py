@@ -10,7 +10,7 @@ Differences: oversubscription is not modelled.
 
 from collections.abc import Iterable
 
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.schedulers.volcano.jobs import Task, TaskStatus
 from kschedx.replay.schedulers.volcano.resources import TOLERANCE, Resources
 

@@ -24,7 +24,7 @@ from kschedx.model.api.quantity import (
     to_milli,
     to_whole_units,
 )
-from kschedx.model.cluster.accounting import Amounts
+from kschedx.model.cluster.scheduling.accounting import Amounts
 
 TOLERANCE: Final = 0.1
 """The difference below which two amounts count as equal. Upstream: minResource."""

@@ -18,9 +18,9 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.model.api.optional import VOLCANO
 from kschedx.model.api.volcano import PodGroup
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.batch import Batch, BatchVictim, GroupMember

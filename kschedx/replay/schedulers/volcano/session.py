@@ -20,7 +20,7 @@ from kschedx.base.words import OnProgress, no_progress
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.volcano import Queue
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult
 from kschedx.replay.engine.traces import PluginResult
 from kschedx.replay.schedulers.volcano.configuration import Tier, VolcanoConfiguration

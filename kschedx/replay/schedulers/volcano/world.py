@@ -18,9 +18,9 @@ from kschedx.model.api.optional import VOLCANO
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.volcano import DEFAULT_QUEUE, PodGroup, Queue
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.schedulers.volcano.heap import Heap
 from kschedx.replay.schedulers.volcano.jobs import JobInfo, Task, TaskStatus, group_of
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo

@@ -29,7 +29,7 @@ from kschedx.model.api.workloads.kruise import (
 )
 from kschedx.model.api.workloads.workload import REVISION_LABEL
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.controllers.controller import cap_pods_to_create, resync_when_available
 from kschedx.replay.simulate.controllers.deletion_order import DeletionOrder

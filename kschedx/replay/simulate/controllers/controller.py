@@ -14,7 +14,7 @@ from kschedx.base.record import Record
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.facts import Basis, OutsideWait, StrategyStep
 from kschedx.replay.simulate.controllers.templates import pod_from_template, pod_suffix
 from kschedx.replay.simulate.events import RESYNC

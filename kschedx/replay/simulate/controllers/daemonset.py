@@ -26,14 +26,14 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import REVISION_LABEL
-from kschedx.model.cluster.daemon_pods import (
+from kschedx.model.cluster.nodes.daemon_pods import (
     DaemonNodeFilter,
     all_tolerations,
     pin_to_node,
     target_node_of,
 )
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.controller import resync_when_available
 from kschedx.replay.simulate.controllers.deletion_order import MAX_EQUAL_PODS, DeletionOrder
 from kschedx.replay.simulate.controllers.facts import Basis

@@ -18,10 +18,10 @@ from itertools import compress, islice
 from typing import Final, NamedTuple
 
 from kschedx.base.record import Record
-from kschedx.model.cluster.accounting import Amounts
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import RequiredNodeAffinity
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.accounting import Amounts
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 

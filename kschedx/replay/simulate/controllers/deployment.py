@@ -20,8 +20,8 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.revisions import without_hash
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import without_hash
 from kschedx.replay.simulate.controllers.controller import (
     Controller,
     MissedDeadline,

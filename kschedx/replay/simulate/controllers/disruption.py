@@ -20,8 +20,8 @@ from kschedx.base.record import replace
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.budgets import BudgetHealth, BudgetIndex, budget_health
-from kschedx.model.cluster.ownership import Owner, owner_of
+from kschedx.model.cluster.workloads.budgets import BudgetHealth, BudgetIndex, budget_health
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World

@@ -9,7 +9,7 @@ Differences: a refused claim is created as soon as the quota allows it, without 
 """
 
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.quotas import ephemeral_claim_refusals
+from kschedx.model.cluster.admission.quotas import ephemeral_claim_refusals
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.persistent_volumes import allowed_ephemeral_claims
 from kschedx.replay.simulate.live_pod import LivePod

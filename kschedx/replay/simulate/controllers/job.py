@@ -15,7 +15,7 @@ from typing import Final
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of, calendar_at_latest_time
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.controllers.replicaset import ReplicaController
 from kschedx.replay.simulate.events import Disruption

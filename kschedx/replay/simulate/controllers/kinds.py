@@ -20,7 +20,7 @@ from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World

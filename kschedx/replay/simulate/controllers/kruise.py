@@ -32,7 +32,7 @@ from kschedx.model.api.workloads.kruise import (
     with_images_of,
 )
 from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, REVISION_LABEL, Workload
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.defaults import template_defaults
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate import kubelet

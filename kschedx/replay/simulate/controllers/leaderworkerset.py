@@ -36,9 +36,9 @@ from kschedx.model.api.workloads.leaderworkerset import (
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.strategy import RolloutLimits
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.revisions import revisions_of
-from kschedx.model.cluster.rollbacks import restored_revision, revision_named
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import revisions_of
+from kschedx.model.cluster.workloads.rollbacks import restored_revision, revision_named
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.controllers.controller import (

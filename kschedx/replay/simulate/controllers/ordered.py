@@ -25,10 +25,10 @@ from kschedx.model.api.pod import Pod, PodSpec, PodStatus, PodTemplate
 from kschedx.model.api.quantity import CPU, MEMORY, to_milli
 from kschedx.model.api.workloads.named_pod import NamedPod
 from kschedx.model.api.workloads.named_pods import NamedPods
-from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.operated.pod_requests import raised_limits
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.pod_replacement import UNKNOWN_OPERATOR, Guard, PodReplacement, Role
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.facts import OutsideWait

@@ -38,8 +38,10 @@ from kschedx.model.api.storage import (
     StorageClass,
     VolumeNodeAffinity,
 )
-from kschedx.model.cluster.attachments import UNKNOWN_DRIVER
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.admission.quotas import new_claim_refusals
+from kschedx.model.cluster.scheduling.placement import ZONE
+from kschedx.model.cluster.storage.attachments import UNKNOWN_DRIVER
+from kschedx.model.cluster.storage.claims import (
     VolumeMatcher,
     bound_to_each_other,
     claim_name,
@@ -47,9 +49,7 @@ from kschedx.model.cluster.claims import (
     is_claim_made_for,
     storage_class_name,
 )
-from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import new_claim_refusals
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.ecosystem.storage_drivers import MIGRATED_PROVISIONERS
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot, key_of

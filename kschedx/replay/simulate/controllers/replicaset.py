@@ -21,11 +21,11 @@ from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec, ReplicationController
 from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.cluster.admission.quotas import replica_set_refusal
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner, owner_of
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import replica_set_refusal
-from kschedx.model.cluster.revisions import without_hash
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of
+from kschedx.model.cluster.workloads.revisions import without_hash
 from kschedx.replay.simulate.controllers.controller import Controller, W, cap_pods_to_create
 from kschedx.replay.simulate.controllers.deletion_order import DeletionOrder
 from kschedx.replay.simulate.controllers.templates import reference_to

@@ -15,8 +15,8 @@ from kschedx.base.record import Record, field, replace
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.revision import ControllerRevision, Revision
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.ownership import Owner, owner_of
-from kschedx.model.cluster.rollbacks import restored_revision, revision_named
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of
+from kschedx.model.cluster.workloads.rollbacks import restored_revision, revision_named
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.templates import template_hash

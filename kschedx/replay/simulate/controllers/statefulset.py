@@ -19,8 +19,8 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.statefulset import RECREATE_GATE, StatefulSet
 from kschedx.model.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.model.api.workloads.workload import REVISION_LABEL
-from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.quotas import claim_refusals
+from kschedx.model.cluster.admission.quotas import claim_refusals
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.controllers.controller import cap_pods_to_create, resync_when_available
 from kschedx.replay.simulate.controllers.facts import Basis

@@ -24,8 +24,8 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import whole_seconds_between
-from kschedx.model.cluster.ownership import ordinal_of, pods_of
-from kschedx.model.cluster.readiness import ready_since
+from kschedx.model.cluster.status.readiness import ready_since
+from kschedx.model.cluster.workloads.ownership import ordinal_of, pods_of
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.simulation import Unknown

@@ -3,10 +3,10 @@
 import copy
 import json
 
+from kschedx.input.files.load import apply_server_defaults
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.files.load import apply_server_defaults
 from tests.loading import read_text
 
 SERVER = Release()

@@ -11,13 +11,13 @@ from typing import Any
 import msgspec
 import pytest
 
+from kschedx.input.files.load import apply_server_defaults
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import QuantityError, to_milli
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.snapshot.files.load import apply_server_defaults
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.loading import read_text
 

@@ -7,8 +7,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.decision import Decision, decision_of
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.builders import RELEASE, cluster, node, pod

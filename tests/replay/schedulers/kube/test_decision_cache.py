@@ -13,8 +13,8 @@ from kschedx.cli.main import run
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.selectors import from_labels
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.decision import Decision, decision_of
 from kschedx.replay.schedulers.kube.configuration import parse_configuration
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler

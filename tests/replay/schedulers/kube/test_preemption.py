@@ -1,7 +1,7 @@
 """Which pods would be evicted, and what is open about it."""
 
 from kschedx.model.api.release import Release, parse_release
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import Preemption
 from kschedx.replay.schedulers.kube.configuration import API_VERSION, KIND, parse_configuration
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler

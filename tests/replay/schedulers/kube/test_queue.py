@@ -5,8 +5,8 @@ from fractions import Fraction
 import pytest
 
 from kschedx.model.api.release import parse_release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.queue import PodChangeKind, PodEvent, QueuedPod
 from kschedx.replay.schedulers.kube.queue import SchedulingQueue
 from tests.builders import pod

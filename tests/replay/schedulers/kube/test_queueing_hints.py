@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from kschedx.model.api.release import parse_release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.queue import PodChangeKind, PodEvent
 from kschedx.replay.schedulers.kube.queueing_hints import requeuing_plugin
 from tests.builders import pod

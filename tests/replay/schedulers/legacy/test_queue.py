@@ -4,7 +4,7 @@ from fractions import Fraction
 
 import pytest
 
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.queue import PodChangeKind, PodEvent
 from kschedx.replay.schedulers.legacy.queue import LegacyQueue
 from tests.builders import pod_view

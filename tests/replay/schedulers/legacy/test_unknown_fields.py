@@ -4,15 +4,15 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.check import check
-from kschedx.answers.preempt import PreemptQuestion, preempt
-from kschedx.answers.score import score
-from kschedx.answers.setup import Setup
-from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.manifests.check import check
+from kschedx.answers.pending.score import score
+from kschedx.answers.pending.why import WhyQuestion, why
+from kschedx.answers.preemption.preempt import PreemptQuestion, preempt
+from kschedx.answers.question.setup import Setup
+from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.output.render.text.page import Style
 from kschedx.output.render.text.why import render_why
 from kschedx.replay.schedulers.legacy.cycle import LegacyScheduler

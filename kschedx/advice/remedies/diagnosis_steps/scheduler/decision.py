@@ -38,12 +38,12 @@ from kschedx.advice.remedies.new_nodes.manual import with_fargate_profile, with_
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, format_count, join_few_names
-from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
+from kschedx.diagnosis.diagnoses.scheduler.decision import (
     scheduler_event_rows,
     scheduler_need,
     scheduler_pod,
 )
-from kschedx.diagnosis.explain.diagnoses.scheduler.fits import (
+from kschedx.diagnosis.diagnoses.scheduler.fits import (
     SchedulerDisagrees,
     SchedulerOutdated,
     SchedulerSilent,
@@ -52,36 +52,35 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.fits import (
     may_lack_blocking_pods,
     overdue_wait_seconds,
 )
-from kschedx.diagnosis.explain.diagnoses.scheduler.held_back import (
+from kschedx.diagnosis.diagnoses.scheduler.held_back import (
     GangIncomplete,
     GangNotChecked,
     Gated,
 )
-from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import (
+from kschedx.diagnosis.diagnoses.scheduler.other_schedulers import (
     FargateRefuses,
     OtherScheduler,
     UnknownScheduler,
     label_or_annotation,
 )
-from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import (
+from kschedx.diagnosis.diagnoses.scheduler.undecided import (
     KindsNotRead,
     RuleNotReplayed,
     SchedulerError,
     resources_to_save,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.reported.recorded import quoted_reason
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.reported.recorded import quoted_reason
 from kschedx.model.api.event import Event
 from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.api.quantity import scheduler_amount
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.nodes.node_kinds import is_serverless
+from kschedx.model.cluster.scheduling.kube_gangs import gang_of
+from kschedx.model.cluster.status.events import events_of
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
-from kschedx.model.cluster.events import events_of
-from kschedx.model.cluster.kube_gangs import gang_of
-from kschedx.model.cluster.node_kinds import is_serverless
-from kschedx.model.cluster.printed_commands import delete_command, kubectl, log_command
+from kschedx.model.cluster.wording.printed_commands import delete_command, kubectl, log_command
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.node_kinds import (
     FARGATE_MAX_REQUESTS,
@@ -90,6 +89,7 @@ from kschedx.model.ecosystem.node_kinds import (
     MANAGED_LABELS,
 )
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME, POD_GROUP_KEYS
+from kschedx.rows.row import Label, Row
 
 # The steps that several diagnoses share.
 

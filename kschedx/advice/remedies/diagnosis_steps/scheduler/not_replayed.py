@@ -24,29 +24,29 @@ from kschedx.advice.remedies.diagnosis_steps.storage.unbound import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.diagnoses.scheduler.not_replayed import (
+from kschedx.diagnosis.diagnoses.scheduler.not_replayed import (
     FieldsNotRead,
     NodesNotRead,
     NotReplayed,
     shown_state,
 )
-from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import needed_resources
-from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import ShownState, StateKind
-from kschedx.diagnosis.explain.diagnoses.storage.claims import CLAIM_GETS_VOLUME
-from kschedx.diagnosis.explain.diagnoses.storage.shown_claims import (
+from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import needed_resources
+from kschedx.diagnosis.diagnoses.scheduler.shown_states import ShownState, StateKind
+from kschedx.diagnosis.diagnoses.storage.claims import CLAIM_GETS_VOLUME
+from kschedx.diagnosis.diagnoses.storage.shown_claims import (
     known_differences,
     possibly_matching_volumes,
     unmet_volume_affinity,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import volume_class
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.status.events import events_of
+from kschedx.model.cluster.storage.claims import volume_class
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.events import events_of
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.model.ecosystem.scheduler_advice import (
     ANTI_AFFINITY_ADVICE,

@@ -14,22 +14,21 @@ from kschedx.advice.edits.manual import ManualStep, reading_step, saving_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.own_spec import toleration_diff, with_lower_requests
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.diagnoses.scheduler.hidden_causes import (
+from kschedx.diagnosis.diagnoses.scheduler.hidden_causes import (
     deployment_in_name,
     old_pods_with_port,
 )
-from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import (
+from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import (
     resources_exceeding_every_node,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.reported.recorded import RecordedMessage
 from kschedx.model.api.node import UNSCHEDULABLE, Node
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.model.ecosystem.scheduler_advice import (
     CORDON_REASON,
     EXCLUDED,
@@ -46,6 +45,7 @@ from kschedx.model.snapshot.kinds import ALL, find_kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
+from kschedx.rows.row import Label, Row
 
 _MAX_STEPS: Final = 2
 

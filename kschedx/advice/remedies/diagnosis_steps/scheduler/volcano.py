@@ -15,12 +15,12 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import advise_waiting,
 from kschedx.advice.remedies.diagnosis_steps.proposals import lead_steps
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.words import inflect
-from kschedx.diagnosis.explain.diagnoses.scheduler.volcano import GangWaits
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.gangs import GroupExplanation, GroupState
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.diagnoses.scheduler.volcano import GangWaits
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.gangs import GroupExplanation, GroupState
 from kschedx.model.api.volcano import PodGroup
-from kschedx.model.cluster.printed_commands import delete_command, kschedx, kubectl
+from kschedx.model.cluster.wording.printed_commands import delete_command, kschedx, kubectl
+from kschedx.rows.row import Label, Row
 
 
 def gang_waits_steps(diagnosis: GangWaits, evidence: Evidence) -> Iterator[ManualStep]:

@@ -19,18 +19,18 @@ from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, format_count, inflect
-from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+from kschedx.diagnosis.diagnoses.storage.claims import (
     CLAIM_GETS_VOLUME,
     ClaimDiagnosis,
     is_from_template,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.rows.row import Label, Row
 
 NO_DATA_YET: Final = Row(Label.NOTE, "the claim has no data yet")
 

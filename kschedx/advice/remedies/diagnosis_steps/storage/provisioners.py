@@ -22,10 +22,10 @@ from kschedx.advice.remedies.diagnosis_steps.storage.claims import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.similar import nearest_first
-from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+from kschedx.diagnosis.diagnoses.storage.claims import (
     CLAIM_GETS_VOLUME,
 )
-from kschedx.diagnosis.explain.diagnoses.storage.provisioners import (
+from kschedx.diagnosis.diagnoses.storage.provisioners import (
     ProvisionerAbsent,
     ProvisioningFailed,
     VolumeNotCreated,
@@ -34,25 +34,24 @@ from kschedx.diagnosis.explain.diagnoses.storage.provisioners import (
     zone_without_node,
     zones_with_nodes,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.event import Event
 from kschedx.model.api.storage import (
     CSIDriver,
     StorageClass,
 )
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.status.needs import NeedKind
+from kschedx.model.cluster.storage.claims import (
     storage_class_name,
 )
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.storage.storage_classes import (
+    is_registered,
+)
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.needs import NeedKind
-from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.cluster.storage_classes import (
-    is_registered,
-)
+from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.model.ecosystem.actors import known_actor
 from kschedx.model.ecosystem.clouds import DRIVER_ADD_ONS, cloud_of
 from kschedx.model.ecosystem.event_phrases import Meaning
@@ -60,6 +59,7 @@ from kschedx.model.ecosystem.node_kinds import MANAGED_LABELS
 from kschedx.model.ecosystem.start_failures import PROVISIONING_ADVICE
 from kschedx.model.ecosystem.storage_drivers import BUILT_IN_SUCCESSORS
 from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.rows.row import Label, Row
 
 
 def install_driver_step(

@@ -27,32 +27,31 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.similar import typos_and_variants
 from kschedx.base.words import capitalized, join_few_names, noun_and_names
-from kschedx.diagnosis.explain.diagnoses.nodes.labels import find_label_correction, unmet_labels
-from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import label_values
-from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+from kschedx.diagnosis.diagnoses.nodes.labels import find_label_correction, unmet_labels
+from kschedx.diagnosis.diagnoses.nodes.near_labels import label_values
+from kschedx.diagnosis.diagnoses.storage.claims import (
     CLAIM_GETS_VOLUME,
     claims_of,
     decisive_volume_problems,
     describe_wanted_volume,
     is_from_template,
 )
-from kschedx.diagnosis.explain.diagnoses.storage.classes import (
+from kschedx.diagnosis.diagnoses.storage.classes import (
     ClassDiagnosis,
     ClassMissing,
     ClassTopology,
     NoDefaultClass,
     NoMatchingVolume,
 )
-from kschedx.diagnosis.explain.diagnoses.storage.matching import (
+from kschedx.diagnosis.diagnoses.storage.matching import (
     first_volume_difference,
     labels_to_add,
     nearest_volumes,
 )
-from kschedx.diagnosis.explain.diagnoses.storage.provisioners import (
+from kschedx.diagnosis.diagnoses.storage.provisioners import (
     bindable_volume_name,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import (
     WAIT_FOR_FIRST_CONSUMER,
@@ -60,17 +59,15 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
+from kschedx.model.cluster.storage.claims import (
     ephemeral_volume_for,
     satisfies_volume_affinity,
     storage_class_name,
     volume_class,
     volume_node_affinity,
 )
-from kschedx.model.cluster.names import topology_word
-from kschedx.model.cluster.placement import HOSTNAME
-from kschedx.model.cluster.printed_commands import create_command, kubectl
-from kschedx.model.cluster.storage_classes import (
+from kschedx.model.cluster.storage.storage_classes import (
     can_be_provisioned,
     class_in_place_of,
     classes_by_use,
@@ -78,8 +75,11 @@ from kschedx.model.cluster.storage_classes import (
     driver_of,
     is_static,
 )
+from kschedx.model.cluster.wording.names import topology_word
+from kschedx.model.cluster.wording.printed_commands import create_command, kubectl
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.causes.claims import NoVolumeToBind, TopologyNotAllowed
+from kschedx.rows.row import Label, Row
 
 # The fixes for a StorageClass that is missing, creates no volume, or excludes the nodes.
 

@@ -29,8 +29,8 @@ from kschedx.advice.remedies.diagnosis_steps.storage.unbound import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.diagnoses.storage.claims import CLAIM_GETS_VOLUME, is_from_template
-from kschedx.diagnosis.explain.diagnoses.storage.unusable_claims import (
+from kschedx.diagnosis.diagnoses.storage.claims import CLAIM_GETS_VOLUME, is_from_template
+from kschedx.diagnosis.diagnoses.storage.unusable_claims import (
     ClaimMissing,
     ClaimNeedsScheduler,
     ClaimTerminating,
@@ -38,17 +38,17 @@ from kschedx.diagnosis.explain.diagnoses.storage.unusable_claims import (
     VolumeLost,
     missing_claim_refusals,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import controller_need
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.outlook import controller_need
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.claims import volume_of
-from kschedx.model.cluster.command_line import (
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
+from kschedx.model.cluster.storage.claims import volume_of
+from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     join_commands,
 )
-from kschedx.model.cluster.placement import HOSTNAME
-from kschedx.model.cluster.printed_commands import compact_json, delete_command, kubectl
+from kschedx.model.cluster.wording.printed_commands import compact_json, delete_command, kubectl
+from kschedx.rows.row import Label, Row
 
 
 class ClaimMissingProposer(ClassProposer):

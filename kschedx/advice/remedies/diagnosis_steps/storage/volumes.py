@@ -38,46 +38,46 @@ from kschedx.base.words import (
     join_names,
     noun_and_names,
 )
-from kschedx.diagnosis.explain.diagnoses.neighbours.scope import look_up_pods
-from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
-from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+from kschedx.diagnosis.diagnoses.neighbours.scope import look_up_pods
+from kschedx.diagnosis.diagnoses.nodes.near_labels import likely_intended_node
+from kschedx.diagnosis.diagnoses.storage.claims import (
     CLAIM_GETS_VOLUME,
     decisive_volume_problems,
     nodes_out_of_reach,
     other_rejection_groups,
 )
-from kschedx.diagnosis.explain.diagnoses.storage.confined import VolumeInZone, VolumeOnNode, is_down
-from kschedx.diagnosis.explain.diagnoses.storage.in_use import (
+from kschedx.diagnosis.diagnoses.storage.confined import VolumeInZone, VolumeOnNode, is_down
+from kschedx.diagnosis.diagnoses.storage.in_use import (
     Relation,
     VolumeElsewhere,
     VolumeInUse,
     pod_names,
 )
-from kschedx.diagnosis.explain.diagnoses.storage.limits import (
+from kschedx.diagnosis.diagnoses.storage.limits import (
     CapacityNotPublished,
     DriverNotOnNode,
     StorageFull,
     VolumeLimit,
 )
-from kschedx.diagnosis.explain.diagnoses.storage.unreachable import (
+from kschedx.diagnosis.diagnoses.storage.unreachable import (
     ClaimTiedToNode,
     VolumeLabelConflict,
     VolumeNodeGone,
     VolumesApart,
     VolumeUnreachable,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup
-from kschedx.diagnosis.explain.situation import Situation
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup
+from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.node import Node
 from kschedx.model.api.quantity import STORAGE, format_exact, show_bytes
-from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.new_nodes import permanent_taints
-from kschedx.model.cluster.ownership import rollable_owner, template_owner
-from kschedx.model.cluster.placement import HOSTNAME, ZONE, untolerated_taints
-from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.nodes.dead_nodes import dead_zones
+from kschedx.model.cluster.nodes.new_nodes import permanent_taints
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE, untolerated_taints
+from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.workloads.ownership import rollable_owner, template_owner
 from kschedx.replay.engine.causes.room import DriverNotInstalled, InsufficientResource
+from kschedx.rows.row import Label, Row
 
 # The fixes for a pod that its volume confines to a node or a zone which rejects it.
 

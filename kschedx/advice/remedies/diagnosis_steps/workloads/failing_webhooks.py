@@ -17,27 +17,27 @@ from kschedx.advice.kubectl.diffs import field_diff
 from kschedx.advice.remedies.diagnosis_steps.workloads.refusals import unblocking_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.words import join_names
-from kschedx.diagnosis.explain.diagnoses.workloads.refusals import (
+from kschedx.diagnosis.diagnoses.workloads.refusals import (
     WebhookFails,
     recorded_refusal,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.core import Service
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.command_line import (
-    CommandLine,
-    join_commands,
-)
-from kschedx.model.cluster.events import ReportedMessage
-from kschedx.model.cluster.needs import Need
-from kschedx.model.cluster.printed_commands import compact_json, kubectl
-from kschedx.model.cluster.webhooks import (
+from kschedx.model.cluster.admission.webhooks import (
     ConfiguredWebhook,
     service_pods,
     webhooks_named,
     webhooks_of_service,
 )
+from kschedx.model.cluster.status.events import ReportedMessage
+from kschedx.model.cluster.status.needs import Need
+from kschedx.model.cluster.wording.command_line import (
+    CommandLine,
+    join_commands,
+)
+from kschedx.model.cluster.wording.printed_commands import compact_json, kubectl
+from kschedx.rows.row import Label, Row
 
 
 def webhook_fails_steps(diagnosis: WebhookFails, evidence: Evidence) -> Iterator[ManualStep]:

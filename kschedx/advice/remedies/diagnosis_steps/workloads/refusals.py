@@ -26,16 +26,16 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, join_few_names, noun_and_names
-from kschedx.diagnosis.explain.diagnoses.workloads.denials import (
+from kschedx.diagnosis.diagnoses.workloads.denials import (
     Denied,
     PolicyDenies,
     WebhookDenies,
 )
-from kschedx.diagnosis.explain.diagnoses.workloads.permissions import (
+from kschedx.diagnosis.diagnoses.workloads.permissions import (
     NO_FINALIZERS,
     lacks_permission,
 )
-from kschedx.diagnosis.explain.diagnoses.workloads.refusals import (
+from kschedx.diagnosis.diagnoses.workloads.refusals import (
     CreationRefused,
     NamespaceTerminating,
     NoSecurityConstraint,
@@ -53,31 +53,31 @@ from kschedx.diagnosis.explain.diagnoses.workloads.refusals import (
     quota_requires_amounts,
     recorded_refusal,
 )
-from kschedx.diagnosis.explain.diagnoses.workloads.states import not_created_cause, subject_of
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.diagnoses.workloads.states import not_created_cause, subject_of
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, format_exact, unbounded_amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.command_line import join_commands
-from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
-from kschedx.model.cluster.ownership import pods_of
-from kschedx.model.cluster.pod_creation import (
+from kschedx.model.cluster.admission.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
+from kschedx.model.cluster.admission.pod_creation import (
     CreationRefusal,
     NotCreated,
     ResourceRefusal,
     SecurityRefusal,
 )
-from kschedx.model.cluster.printed_commands import kubectl, replace_command
-from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal, counted_resource
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.reported_refusals import level_that_accepts
-from kschedx.model.cluster.retries import names_to_retry, retry_command
+from kschedx.model.cluster.admission.quotas import REPLICA_SETS, QuotaRefusal, counted_resource
+from kschedx.model.cluster.admission.reported_refusals import level_that_accepts
+from kschedx.model.cluster.admission.retries import names_to_retry, retry_command
+from kschedx.model.cluster.wording.command_line import join_commands
+from kschedx.model.cluster.wording.printed_commands import kubectl, replace_command
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, REQUESTS, amount_annotation
 from kschedx.model.ecosystem.quota_figures import ExceededLimit, exceeded_limits
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.rows.row import Label, Row
 
 unblocking_step: Final = partial(ManualStep, result="the controller can create the pods")
 """Makes a `ManualStep` whose result is that the pods are no longer refused."""

@@ -19,9 +19,9 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import inflect
-from kschedx.diagnosis.explain.diagnoses.kubelet.not_pending import OnDeadNode
-from kschedx.diagnosis.explain.diagnoses.workloads.dead_nodes import HeldByDeadNode, PodsOnDeadNode
-from kschedx.diagnosis.explain.diagnoses.workloads.states import (
+from kschedx.diagnosis.diagnoses.kubelet.not_pending import OnDeadNode
+from kschedx.diagnosis.diagnoses.workloads.dead_nodes import HeldByDeadNode, PodsOnDeadNode
+from kschedx.diagnosis.diagnoses.workloads.states import (
     ControllerSilent,
     JobsPileUp,
     NoPendingPod,
@@ -34,10 +34,9 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     count_unseen_pods,
     subject_of,
 )
-from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
-from kschedx.diagnosis.explain.reported.placement import is_rejected
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.preemption_rows import name_pods
+from kschedx.diagnosis.reported.placement import is_rejected
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.other_object import OtherObject
@@ -47,19 +46,20 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Scalable, Workload
-from kschedx.model.cluster import workload_progress as progress
-from kschedx.model.cluster.claims import writable_claims
-from kschedx.model.cluster.names import object_name
-from kschedx.model.cluster.printed_commands import (
+from kschedx.model.cluster.nodes.target_pools import TargetPools
+from kschedx.model.cluster.storage.claims import writable_claims
+from kschedx.model.cluster.wording.names import object_name
+from kschedx.model.cluster.wording.printed_commands import (
     delete_command,
     describe_command,
     kschedx,
     kubectl,
     log_command,
 )
-from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.target_pools import TargetPools
+from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.workloads import workload_progress as progress
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.rows.row import Label, Row
 
 
 def _read_more_step(evidence: Evidence) -> ManualStep:

@@ -25,15 +25,15 @@ from kschedx.changes.scenarios.drain.operators.reaction import (
     without_selector,
 )
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.managed_by import managed_by
 from kschedx.model.cluster.mutations.example import own_empty_dirs
-from kschedx.model.cluster.operators import (
+from kschedx.model.cluster.workloads.managed_by import managed_by
+from kschedx.model.cluster.workloads.operators import (
     OperatorResource,
     operator_of,
     operator_of_pod,
     whole_resource,
 )
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.operator_budgets import (
     BUDGET_RULES,
     SCRATCH_VOLUMES,

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import LabelSelector, ObjectMeta
 from kschedx.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.operator_budgets import BudgetRules, Switchover
 from kschedx.model.ecosystem.pod_replacement import GUARD_WORDS
 from kschedx.replay.simulate.live_pod import LivePod

@@ -17,10 +17,10 @@ from typing import Final
 from kschedx.base.record import Record
 from kschedx.model.api.devices import DeviceClass, DeviceTaintRule, ResourceClaim, ResourceSlice
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import Accounting
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.replay.engine.causes.devices import (
     LeftoverClaim,

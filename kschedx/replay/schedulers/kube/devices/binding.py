@@ -25,7 +25,7 @@ from kschedx.model.api.meta import ObjectMeta, OwnerReference
 from kschedx.model.api.optional import EXTENDED_RESOURCE_CLAIM
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import IN, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views.node_view import NodeView
 
 if TYPE_CHECKING:
     from kschedx.replay.schedulers.kube.devices.holdings import ChosenDevice

@@ -25,7 +25,7 @@ from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.optional import EXTENDED_RESOURCE_CLAIM
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import to_whole_units
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.causes.devices import ResourceNotOffered
 from kschedx.replay.schedulers.kube.devices.requests import WantedClaim, prepare_wanted_claim
 

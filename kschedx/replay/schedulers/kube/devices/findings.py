@@ -18,7 +18,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.devices import DeviceTaint
 from kschedx.model.api.quantity import STORAGE, Quantity, canonical_quantity, format_exact
 from kschedx.model.cel.selector import Attribute, Version, compile_selector
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.causes.device_findings import (
     CapacityShort,
     ConstraintViolated,

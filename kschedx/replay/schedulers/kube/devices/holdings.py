@@ -18,7 +18,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from kschedx.base.record import Record, field
 from kschedx.model.api.devices import ResourceClaim
 from kschedx.model.api.quantity import to_nano
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.causes.devices import CapacityNotCountable, ConstraintBlocksAll
 from kschedx.replay.schedulers.kube.devices.capacity import NotCountableError, Share
 from kschedx.replay.schedulers.kube.devices.constraints import Constraint

@@ -17,7 +17,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.devices import Device, DeviceRequestAllocationResult, ResourceClaim
 from kschedx.model.api.pod import Container, Pod, ResourceList, ResourceRequirements
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, HUGEPAGES, MEMORY, to_nano
-from kschedx.model.cluster.accounting import (
+from kschedx.model.cluster.scheduling.accounting import (
     Accounting,
     pod_limits,
     pod_requests,
@@ -25,7 +25,7 @@ from kschedx.model.cluster.accounting import (
     to_scheduler_units,
     to_thousandths,
 )
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.devices import MappedClaimInUse, PodLevelTooSmall
 from kschedx.replay.engine.causes.room import InsufficientResource

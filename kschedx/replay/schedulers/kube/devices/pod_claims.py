@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 
 from kschedx.model.api.devices import DeviceClass, ResourceClaim
 from kschedx.model.api.pod import Pod, PodResourceClaim
-from kschedx.model.cluster.claims import is_claim_made_for
+from kschedx.model.cluster.storage.claims import is_claim_made_for
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.devices import (

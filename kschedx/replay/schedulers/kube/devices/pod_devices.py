@@ -29,8 +29,8 @@ from kschedx.model.api.selectors import (
     parse_node_terms,
     show_node_term,
 )
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.devices import (
     DeviceNotReady,

@@ -27,7 +27,7 @@ from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.selectors import matches_any_term, parse_node_terms
 from kschedx.model.cel.errors import EvaluationError
 from kschedx.model.cel.selector import Attribute, CelDevice, CelSelector, to_selector_device
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.schedulers.kube.devices.features import Features
 
 OPTIONAL_OPERATIONS_FEATURE: Final = "DRAOptionalNodeOperations"

@@ -20,9 +20,9 @@ from kschedx.base.record import cached_property
 from kschedx.model.api.optional import DEVICE_CLASS
 from kschedx.model.api.plugin_args import DynamicResourcesArgs, invalid_args_error, read_args
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, NotModelled
 from kschedx.replay.engine.plugin import (
     SKIP,

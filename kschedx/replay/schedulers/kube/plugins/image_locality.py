@@ -17,9 +17,9 @@ from typing import ClassVar, Final
 from kschedx.base.record import Record
 from kschedx.model.api.node import normalize_image_name, shorten_image_digest
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.plugin import MAX_NODE_SCORE, Reads, ScorePlugin
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
 

@@ -27,10 +27,10 @@ from kschedx.model.api.label_syntax import CURRENT_WORDING_MINOR
 from kschedx.model.api.plugin_args import InterPodAffinityArgs, invalid_args_error, read_args
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import NOTHING
-from kschedx.model.cluster.affinity import AffinityTerm, AffinityTerms
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.affinity import AffinityTerm, AffinityTerms
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,

@@ -24,10 +24,10 @@ from kschedx.model.api.selectors import (
     parse_node_terms,
     term_errors,
 )
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import RequiredNodeAffinity
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import AffinityTermsConflict, EnforcedAffinityMismatch
 from kschedx.replay.engine.plugin import (

@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterator
 from typing import ClassVar, Final
 
 from kschedx.model.api.pod import PodSpec
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import FeatureNotDeclared
 from kschedx.replay.engine.plugin import NodeFilter, Prepared

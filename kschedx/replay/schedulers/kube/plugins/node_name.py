@@ -10,9 +10,9 @@ Differences: none.
 from collections.abc import Iterator
 from typing import ClassVar
 
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import OtherNodeNamed
 from kschedx.replay.engine.plugin import SKIP, NodeFilter, Prepared

@@ -12,10 +12,10 @@ the first conflict.
 from collections.abc import Iterator
 from typing import ClassVar
 
-from kschedx.model.cluster.host_ports import HostPort
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.host_ports import HostPort
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.plugin import NodeFilter, Prepared
 from kschedx.replay.schedulers.kube.plugin import KubePlugin

@@ -19,9 +19,9 @@ from kschedx.model.api.plugin_args import (
     read_args,
 )
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.plugin import MAX_NODE_SCORE, Reads, ScorePlugin
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
 from kschedx.replay.schedulers.kube.resource_scoring import (

@@ -17,10 +17,10 @@ from kschedx.model.api.optional import DEVICE_CLASS
 from kschedx.model.api.plugin_args import NodeResourcesFitArgs, read_args
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, wrap_int64
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import is_extended_resource, is_scalar_resource
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import is_extended_resource, is_scalar_resource
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.room import InsufficientResource, SidecarsDisabled, TooManyPods
 from kschedx.replay.engine.plugin import NodeFilter, Prepared, ScorePlugin

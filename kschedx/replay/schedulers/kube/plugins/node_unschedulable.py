@@ -11,10 +11,10 @@ from collections.abc import Iterable, Sequence
 from typing import ClassVar
 
 from kschedx.model.api.node import UNSCHEDULABLE
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import is_tolerated
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import is_tolerated
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import NodeCordoned
 from kschedx.replay.engine.plugin import NodeFilter, Prepared

@@ -10,8 +10,8 @@ Differences: none.
 from collections.abc import Iterator
 from typing import ClassVar
 
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.never_tried import SchedulingGated
 from kschedx.replay.engine.plugin import PreEnqueuePlugin

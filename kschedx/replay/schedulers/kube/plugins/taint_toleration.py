@@ -14,10 +14,14 @@ from typing import Any, ClassVar
 
 from kschedx.model.api.node import PREFER_NO_SCHEDULE, Taint
 from kschedx.model.api.pod import Toleration
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import COMPARISON_GATE, is_tolerated, untolerated_taints
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import (
+    COMPARISON_GATE,
+    is_tolerated,
+    untolerated_taints,
+)
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 from kschedx.replay.engine.plugin import NodeFilter, Prepared, ScorePlugin, default_normalize

@@ -16,9 +16,9 @@ from typing import ClassVar
 from kschedx.base.record import Record, replace
 from kschedx.model.api.pod import Volume
 from kschedx.model.api.storage import READ_WRITE_ONCE_POD, PersistentVolumeClaim
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.claims import ClaimNotFound
 from kschedx.replay.engine.causes.room import ClaimInUse

@@ -18,9 +18,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import storage_class_name
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import (
+from kschedx.model.cluster.scheduling.placement import (
     BETA_REGION,
     BETA_ZONE,
     REGION,
@@ -28,8 +26,10 @@ from kschedx.model.cluster.placement import (
     ZONE,
     ZONE_SEPARATOR,
 )
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.storage.claims import storage_class_name
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.claims import (
     BindingModeNotSet,

@@ -22,7 +22,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.storage.claims import (
     MatchingVolumes,
     VolumeMatcher,
     satisfies_volume_affinity,
@@ -31,9 +31,9 @@ from kschedx.model.cluster.claims import (
     storage_nano,
     volume_node_affinity,
 )
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.claims import (

@@ -16,10 +16,10 @@ from typing import ClassVar, Final, NamedTuple
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Volume
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeSpec
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import BETA_REGION, BETA_ZONE, ZONE_SEPARATOR
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import BETA_REGION, BETA_ZONE, ZONE_SEPARATOR
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.claims import VolumeInOtherZone

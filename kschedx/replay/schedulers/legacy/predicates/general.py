@@ -13,12 +13,12 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
-from kschedx.model.cluster.accounting import is_extended_resource
-from kschedx.model.cluster.host_ports import HostPort
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import RequiredNodeAffinity
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.accounting import is_extended_resource
+from kschedx.model.cluster.scheduling.host_ports import HostPort
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import OtherNodeNamed
 from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods

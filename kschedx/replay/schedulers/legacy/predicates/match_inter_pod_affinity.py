@@ -19,10 +19,10 @@ from typing import ClassVar, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect
-from kschedx.model.cluster.affinity import AffinityTerm, AffinityTerms
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.affinity import AffinityTerm, AffinityTerms
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,

@@ -16,10 +16,10 @@ from typing import Any, ClassVar, Final
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.api.quantity import CPU, MEMORY, to_nano
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import untolerated_taints
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import untolerated_taints
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.legacy import LabelNotAsInPolicy, UnhealthyNode
 from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint

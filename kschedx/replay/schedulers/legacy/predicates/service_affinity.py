@@ -14,10 +14,10 @@ from typing import ClassVar
 
 from kschedx.base.record import Record
 from kschedx.model.api.selectors import from_labels
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.services import services_of
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.legacy import ServiceElsewhere
 from kschedx.replay.engine.plugin import FilterPlugin, Prepared

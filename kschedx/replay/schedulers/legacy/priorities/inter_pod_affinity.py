@@ -13,10 +13,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar, Final
 
 from kschedx.base.record import Record
-from kschedx.model.cluster.affinity import AffinityTerm, AffinityTerms
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.affinity import AffinityTerm, AffinityTerms
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.schedulers.legacy.predicates.match_inter_pod_affinity import namespaces_of
 from kschedx.replay.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 

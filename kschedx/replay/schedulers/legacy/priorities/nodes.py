@@ -27,10 +27,10 @@ from kschedx.model.api.selectors import (
     NodeSelectorTerm,
     NodeTerm,
 )
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import untolerated_taints
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import untolerated_taints
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.plugin import CycleError, default_normalize
 from kschedx.replay.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 

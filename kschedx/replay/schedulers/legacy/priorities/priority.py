@@ -9,7 +9,7 @@ Differences: none.
 
 from typing import Final
 
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.plugin import Reads, ScorePlugin
 
 MAX_PRIORITY: Final = 10

@@ -15,9 +15,9 @@ from typing import ClassVar, Final, NamedTuple
 
 from kschedx.base.record import Record
 from kschedx.model.api.quantity import CPU, MEMORY
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 from kschedx.replay.schedulers.shared.utilization import MAX_UTILIZATION, UtilizationShape
 

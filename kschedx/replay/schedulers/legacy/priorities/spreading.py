@@ -25,11 +25,11 @@ from kschedx.model.api.selectors import (
 )
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import BETA_REGION, BETA_ZONE
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.placement import BETA_REGION, BETA_ZONE
 from kschedx.model.cluster.services import services_of
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 _ZONE_SHARE: Final = 2 / 3

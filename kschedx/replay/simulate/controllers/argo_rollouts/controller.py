@@ -30,7 +30,7 @@ from kschedx.model.api.workloads.argo_rollout import (
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import ROLLOUT_HASH_LABEL, Scalable
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.controllers.argo_rollouts.state import (
     ObservedRollout,

@@ -22,7 +22,7 @@ from kschedx.model.api.pod import (
 from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.workloads.argo_rollout import ArgoRollout
 from kschedx.model.api.workloads.workload import ROLLOUT_HASH_LABEL
-from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
 from kschedx.model.snapshot.admission.defaults import template_defaults
 
 

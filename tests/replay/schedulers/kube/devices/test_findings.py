@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.causes.devices import NoDevices
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.loading import snapshot_from_objects

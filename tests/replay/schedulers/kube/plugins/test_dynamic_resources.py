@@ -7,7 +7,7 @@ import pytest
 
 from kschedx.model.api.devices import DeviceClass, ResourceClaim, ResourceSlice
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.causes.cause import NotModelled, SnapshotLacks
 from kschedx.replay.engine.causes.devices import SearchTooLong
 from kschedx.replay.schedulers.kube.devices import search as device_search

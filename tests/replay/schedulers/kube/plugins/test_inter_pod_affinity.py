@@ -10,9 +10,9 @@ from kschedx.base.errors import KschedxError
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release, parse_release
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,

@@ -3,7 +3,7 @@ from typing import Any
 import pytest
 
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.scheduling.accounting import Accounting
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.room import HostPortTaken
 from kschedx.replay.schedulers.kube.plugins.node_ports import NodePorts

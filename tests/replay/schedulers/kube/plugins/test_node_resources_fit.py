@@ -9,7 +9,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.model.api.devices import DeviceClass
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.replay.engine.causes.room import InsufficientResource, SidecarsDisabled, TooManyPods
 from kschedx.replay.engine.traces import PluginResult

@@ -6,7 +6,7 @@ import pytest
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.engine.causes.cause import SnapshotLacks
 from kschedx.replay.engine.causes.room import (
     DriverNotInstalled,

@@ -5,7 +5,7 @@ import pytest
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import SnapshotLacks
 from kschedx.replay.engine.causes.claims import ClaimNotFound
 from kschedx.replay.engine.causes.room import ClaimInUse, DiskInUse

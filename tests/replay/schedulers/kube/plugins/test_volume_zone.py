@@ -3,7 +3,7 @@ from typing import Any
 import pytest
 
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import SnapshotLacks
 from kschedx.replay.engine.causes.claims import (
     BindingModeNotSet,

@@ -30,12 +30,17 @@ from kschedx.model.api.selectors import (
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated_taints
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.scheduling.placement import (
+    HOSTNAME,
+    ZONE,
+    RequiredNodeAffinity,
+    untolerated_taints,
+)
 from kschedx.model.cluster.services import services_of
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.snapshot.snapshot import Snapshot
 
 DO_NOT_SCHEDULE: Final = "DoNotSchedule"

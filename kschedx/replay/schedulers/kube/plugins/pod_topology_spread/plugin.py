@@ -25,10 +25,10 @@ from kschedx.model.api.plugin_args import PodTopologySpreadArgs, invalid_args_er
 from kschedx.model.api.pod import Toleration, TopologySpreadConstraint
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import NOTHING, SelectorError
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.scheduling.placement import HOSTNAME, RequiredNodeAffinity
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.replay.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 from kschedx.replay.engine.plugin import (

@@ -41,7 +41,7 @@ from kschedx.model.api.storage import (
     StorageClass,
     TopologySelectorTerm,
 )
-from kschedx.model.cluster.claims import (
+from kschedx.model.cluster.storage.claims import (
     MatchingVolumes,
     StaticVolume,
     VolumeMatcher,
@@ -52,8 +52,8 @@ from kschedx.model.cluster.claims import (
     storage_nano,
     volume_node_affinity,
 )
-from kschedx.model.cluster.label_index import LabelIndex, required_label_of
-from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views.label_index import LabelIndex, required_label_of
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.replay.engine.causes.claims import (

@@ -27,10 +27,10 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import claim_name, is_claim_made_for, storage_class_name
-from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.storage.claims import claim_name, is_claim_made_for, storage_class_name
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.replay.engine.causes.claims import (
     ClaimBeingDeleted,

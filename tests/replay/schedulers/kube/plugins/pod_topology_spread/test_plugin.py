@@ -13,8 +13,8 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 from kschedx.replay.engine.plugin import CycleError

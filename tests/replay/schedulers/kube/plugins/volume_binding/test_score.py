@@ -2,7 +2,7 @@ import pytest
 
 from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.schedulers.kube.plugins.volume_binding.plugin import VolumeBinding
 from kschedx.replay.schedulers.shared.utilization import UtilizationShape
 from tests.builders import cluster, node

@@ -1,0 +1,119 @@
+"""Works out which objects a change would write, before the change is assessed.
+
+A `Write` is one creation or update of an object, with its old and its new version. Knowing the
+writes early lets kschedx ask the live cluster about them. With `--dry-run=server` it sends them to
+the real API server, and with `--read-keys` it reads the keys of the ConfigMaps and Secrets that the
+new pods need.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.changes.deploy.kubectl.reader import Script
+from kschedx.changes.deploy.manifests.plan import ManifestChange
+from kschedx.changes.deploy.manifests.planning import plan_apply
+from kschedx.changes.deploy.request import Request
+from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.clock import Timing
+from kschedx.model.cluster.mutations.example import stored_workload
+from kschedx.model.snapshot.admission.requirements import requirements_of
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.dry_runs.questions import with_real_pod
+from kschedx.replay.apiserver.merging.patches import strategically_patched
+from kschedx.replay.apiserver.server import Server
+from kschedx.replay.apiserver.write import Write, schema_in
+
+
+def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequence[Write]:
+    """Simulate a script of kubectl commands once, and return the writes that it makes.
+
+    Each workload that tries to create pods, as in a drain, also gets a write that changes nothing.
+    That way, the cluster is asked about its new pods too.
+    """
+    from kschedx.changes.deploy.simulated import ScriptRun
+
+    control_plane = control_plane_of(setup, snapshot)
+    simulated = ScriptRun.of(control_plane, snapshot, script, Timing()).simulate()
+    events = simulated.world.events
+    creations = (event for event in events if event.code in ("created", "not-created"))
+    owners = dict.fromkeys(event.workload for event in creations)
+    workloads = (stored_workload(owner, snapshot) for owner in owners)
+    empty_writes = [Write(workload, workload) for workload in workloads if workload]
+    return [*empty_writes, *simulated.writes]
+
+
+def writes_of_manifests(
+    snapshot: Snapshot, change: ManifestChange, setup: Setup
+) -> Sequence[Write]:
+    """Return the writes with which a tool such as kubectl or Helm would apply the manifests."""
+    return list(plan_apply(change, snapshot, setup.server).sync.writes.values())
+
+
+def write_of_edit(old: Rollable, new: Rollable, snapshot: Snapshot, setup: Setup) -> Write:
+    """Return the write that patches the workload `old` into `new`, such as with another image."""
+    server = Server(snapshot, setup.server)
+    document = server.document(old)
+    patch = {"spec": as_document(new)["spec"]}
+    return server.update(old, strategically_patched(document, patch, schema_in(document)))
+
+
+def with_dry_run_result(
+    old: Rollable, new: Rollable, snapshot: Snapshot, setup: Setup
+) -> tuple[Rollable, Write]:
+    """Return the edited workload as the real API server's dry run sees it, and the edit's write.
+
+    The returned workload carries the result of the dry run for its pod, so that the simulation
+    changes or refuses new pods as the real server did. Raises RefusedWriteError if the edit is
+    refused.
+    """
+    write = Request().require_accepted(write_of_edit(old, new, snapshot, setup))
+    return with_real_pod(new, write.dry_run), write
+
+
+def writes_needing_pod_dry_run(writes: Sequence[Write]) -> Iterator[Write]:
+    """Yield the writes that lead to more pods, for which a separate dry run of a pod is needed.
+
+    A workload is left out if the dry run of one of its writes already includes a pod.
+    """
+    already_tested = set()
+    for write in writes:
+        question = write.dry_run.question
+        if question and question.with_pod:
+            already_tested.add(write.name)
+    for write in writes:
+        has_one_template = isinstance(write.new, Workload) and len(write.new.templates) == 1
+        if has_one_template and _gets_more_pods(write) and write.name not in already_tested:
+            yield write
+
+
+def _gets_more_pods(write: Write) -> bool:
+    """Return whether the write is for an existing workload that creates more pods."""
+    old = write.old
+    new = write.new
+    if not (isinstance(old, Workload) and isinstance(new, Workload)):
+        return False
+    # The empty writes from `writes_of_script` stand for new pods. They have no `named` object.
+    return write.named is None or new.replicas > old.replicas
+
+
+def required_config_objects(
+    writes: Iterable[Write], snapshot: Snapshot
+) -> list[tuple[str, str, str]]:
+    """Return (kind, namespace, name) of the ConfigMaps and Secrets that the writes depend on.
+
+    If a workload gets new pods, all that its template needs is included, because an object may have
+    been deleted since the running pods started. Otherwise only new references count. Secrets for
+    pulling images are left out.
+    """
+    names: list[tuple[str, str, str]] = []
+    for write in writes:
+        old_requirements = (write.old and requirements_of(write.old, snapshot)) or ()
+        new_requirements = (write.new and requirements_of(write.new, snapshot)) or ()
+        gets_pods = write.starts_rollout or write.may_hide_rollout or _gets_more_pods(write)
+        for requirement in new_requirements:
+            is_relevant = gets_pods or requirement not in old_requirements
+            if is_relevant and not requirement.is_for_images:
+                names.append((requirement.kind, write.name.namespace, requirement.name))
+    return list(dict.fromkeys(names))

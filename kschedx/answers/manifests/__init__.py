@@ -1,0 +1,1 @@
+"""The answer of `kschedx check`, for plain manifests and for repositories."""

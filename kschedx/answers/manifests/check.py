@@ -1,0 +1,290 @@
+"""The answer of `kschedx check`: the problems that applying a set of manifests would cause.
+
+The apply is simulated in a snapshot of the cluster. With --no-cluster, the snapshot is an "assumed
+cluster", whose nodes are made up to suit the manifests. A finding is a violation of one rule by one
+object, such as a Deployment whose new pods fit no node. The "base" is the previous version of the
+manifests; what is already wrong with it is not reported.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+
+from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.base.words import join_names
+from kschedx.changes.deploy.manifests.plan import ManifestChange
+from kschedx.changes.deploy.manifests.planning import notes_on_unseen_deletions, plan_apply
+from kschedx.changes.deploy.manifests.removals import find_unknown_removals
+from kschedx.changes.deploy.manifests.simulated import SimulatedApply
+from kschedx.changes.deploy.operated.pod_sets import custom_resources_in
+from kschedx.changes.deploy.target import CHANGED, NEW, Target
+from kschedx.changes.detection.assumptions import assumptions_of
+from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policy_notes
+from kschedx.changes.detection.new_pods.additions import assumed_additions, notes_on_additions
+from kschedx.changes.detection.result import AssessmentOptions
+from kschedx.changes.verdicts.risk import RiskTopic, Verdict
+from kschedx.findings.assumed_cluster import (
+    describe_assumed_cluster,
+    lacks_assumed_node,
+    smaller_assumed_clusters,
+    with_base_installed,
+)
+from kschedx.findings.baseline import with_current_names
+from kschedx.findings.check import add_fixes, compare_with_base, find, merge_removal_cases
+from kschedx.findings.fields import with_fields
+from kschedx.findings.findings import Checked, CheckOutcome, Finding, worse_than
+from kschedx.findings.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
+from kschedx.findings.settings import CheckSettings
+from kschedx.input.files.manifests import Manifests
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import QUEUE_LABEL
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.snapshot import Snapshot, Source
+from kschedx.output.reports.check import CheckReport
+
+
+@with_work_limit
+def check(  # noqa: PLR0913
+    snapshot: Snapshot,
+    change: ManifestChange,
+    setup: Setup,
+    settings: CheckSettings | None = None,
+    accepted: Sequence[Finding] = (),
+    *,
+    with_fixes: bool = True,
+) -> CheckReport:
+    """Check what problems a change to the manifests would cause in a cluster.
+
+    Findings that the previous manifests (--base) already have are left out. So are the findings in
+    `accepted`, the user's baseline of known problems. Raises KschedxError if a scheduler
+    configuration cannot be read.
+    """
+    settings = settings or CheckSettings()
+    assumed_cluster_notes = (describe_assumed_cluster(snapshot),) if snapshot.assumed_nodes else ()
+    find_in = partial(
+        _collect_findings, change=change, setup=setup, settings=settings, with_fixes=with_fixes
+    )
+    new, in_base, applied = find_in(snapshot)
+    is_cluster_assumed = bool(assumed_cluster_notes)
+    if is_cluster_assumed:
+        # Pods that must keep apart may spread to the nodes that were assumed for other workloads,
+        # which hides that their own nodes are too few. Check them in a smaller cluster too.
+        for cluster, workloads in smaller_assumed_clusters(change, snapshot):
+            seen_keys = {finding.key for finding in (*new, *in_base)}
+            more_new, more_in_base, _ = find_in(cluster)
+            new += (f for f in more_new if f.object in workloads and f.key not in seen_keys)
+            in_base += (f for f in more_in_base if f.object in workloads and f.key not in seen_keys)
+
+    plan = applied.plan
+    manifests = plan.manifests
+    snapshot = plan.before
+    enabled = settings.apply_to(new)
+    # Keep the findings that the baseline lacks, or that are worse than in the baseline.
+    reported = worse_than(enabled, with_current_names(accepted, enabled, manifests.items))
+    accepted_count = len(enabled) - len(reported)
+    reported = [
+        add_fixes(finding, lacks_node=lacks_assumed_node(finding, change, snapshot))
+        for finding in _without_repeated_risks(reported)
+    ]
+    if any(finding.suspects for finding in reported):
+        reported = list(with_fields(reported, manifests))
+
+    failing = {finding.object for finding in reported if is_error(finding)}
+    additions = tuple(assumed_additions(applied, reported))
+    # These notes say what the verdict does not cover. Some of them only qualify a pass.
+    limits = (
+        *assumed_cluster_notes,
+        *snapshot.warnings,
+        *setup.scheduler.doubts,
+        *plan.notes_on_limits(failing),
+        *notes_on_unseen_deletions(change, snapshot),
+        *dry_run_notes(list(plan.sync.writes.values()), snapshot, deletes=bool(plan.pruned)),
+        *(() if reported else unasked_policy_notes(plan.writes, snapshot)),
+        *notes_on_additions(additions),
+    )
+    return CheckReport(
+        scheduler=setup.scheduler.name,
+        version_assumed=setup.version_assumed,
+        node_count=len(snapshot.all(Node)),
+        cluster_assumed=is_cluster_assumed,
+        checked=_list_checked_objects(applied, new),
+        findings=tuple(sorted(reported, key=lambda finding: finding.order)),
+        # CheckOutcome lists its values from worst to best, so this is the worst outcome.
+        outcome=min(
+            map(outcome_of, new), key=list(CheckOutcome).index, default=CheckOutcome.PASSES
+        ),
+        strictness=settings.fail_on,
+        assumptions=assumptions_of(plan.sync.writes.values(), (), snapshot),
+        accepted=accepted_count,
+        in_base=len(settings.apply_to(in_base)),
+        known=tuple(finding.message for finding in settings.apply_to(in_base)),
+        compared_to_base=change.base is not None,
+        not_checked=tuple(sorted({f.object for f in new if f.leaves_unchecked})),
+        deleted=tuple(sorted(map(ObjectName.of, plan.pruned))),
+        rolled_out=tuple(target.shown_name for target in applied.targets if _rolls_out(target)),
+        seem_unchanged=plan.seem_unchanged,
+        additions=additions,
+        limits=limits,
+        skipped=manifests.skipped_notes,
+        notes=(*manifests.skipped_notes, *plan.notes(), *limits, *_batch_scheduler_notes(applied)),
+    )
+
+
+def _list_checked_objects(
+    applied: SimulatedApply, findings: Sequence[Finding]
+) -> tuple[Checked, ...]:
+    """Return the objects that the report lists as checked, in the order of the manifest files."""
+    plan = applied.plan
+    manifests = plan.manifests
+    targets = (
+        Checked(target.shown_name, target.place, target.change) for target in applied.targets
+    )
+    hooks = (
+        Checked(ObjectName.of(hook.item), manifests.source(hook.item), NEW)
+        for hook in manifests.hooks
+    )
+    volcano_jobs = (
+        Checked(ObjectName.of(job), manifests.source(job), NEW)
+        for job in manifests.new_volcano_jobs(plan.before)
+    )
+    resources = (
+        Checked(ObjectName.of(item), manifests.source(item), difference)
+        for resource_change in plan.resource_changes
+        for item, difference in resource_change.resources_without_workload()
+    )
+    # A resource in a queue of Kueue is left out if its only findings say "not checked".
+    judged = {finding.object for finding in findings if finding.rule != NOT_CHECKED}
+    not_judged = {finding.object for finding in findings} - judged
+    queued = (
+        Checked(name, place, NEW)
+        for name, place in _queued_resources(manifests)
+        if name not in not_judged
+    )
+    return tuple(sorted({*targets, *hooks, *volcano_jobs, *resources, *queued}, key=_file_order))
+
+
+def _collect_findings(
+    snapshot: Snapshot,
+    change: ManifestChange,
+    setup: Setup,
+    settings: CheckSettings,
+    *,
+    with_fixes: bool,
+) -> tuple[list[Finding], list[Finding], SimulatedApply]:
+    """Simulate the apply in one cluster, and compare its findings with those of the base.
+
+    Return the new findings, the findings that the base has too, and the simulation.
+    """
+    control_plane = control_plane_of(setup, snapshot)
+    if snapshot.assumed_nodes and change.base is not None:
+        # An assumed cluster does not run the previous version yet, so install that first.
+        snapshot = with_base_installed(snapshot, change.base, control_plane)
+        control_plane = control_plane_of(setup, snapshot)
+
+    node_loss = (
+        settings.node_loss and RULE_OF_TOPIC[RiskTopic.NODE_LOSS].code not in settings.disabled
+    )
+    options = AssessmentOptions(
+        order="worst", reports_existing_problems=True, node_loss=node_loss, lists_obstacles=True
+    )
+    find_in = partial(find, control_plane, options, with_fixes=with_fixes)
+    plan = plan_apply(change, snapshot, control_plane.server)
+    findings, applied = find_in(plan)
+    # A finding about the input itself is always reported, even if the base has it too.
+    about_input = [finding for finding in findings if finding.about_input]
+    findings = [finding for finding in findings if not finding.about_input]
+    if (removals := find_unknown_removals(plan, change)) is not None:
+        # It is unknown whether the apply removes what the manifests lack, so check both cases.
+        findings_if_removed, _ = find_in(removals.removing, with_fixes=False)
+        findings = merge_removal_cases(findings, findings_if_removed, removals)
+    new, in_base = compare_with_base(findings, change, plan, find_in)
+    return [*_without_repeated_failures(new), *about_input], in_base, applied
+
+
+def _rolls_out(target: Target) -> bool:
+    """Return whether the apply replaces the pods of an existing workload."""
+    workload = target.rollable
+    return (
+        target.change == CHANGED
+        and workload is not None
+        and workload.replaces_pods
+        and workload.replicas > 0
+    )
+
+
+def _without_repeated_failures(findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield the findings, without "already-failing" if another finding warns of the same pods."""
+    others = (finding for finding in findings if finding.topic is not RiskTopic.ALREADY_FAILING)
+    at_risk = CheckOutcome.AT_RISK
+    warned_objects = {
+        finding.object
+        for finding in others
+        if finding.topic.prevents_scheduling or outcome_of(finding) is at_risk
+    }
+    return (
+        finding
+        for finding in findings
+        if finding.topic is not RiskTopic.ALREADY_FAILING or finding.object not in warned_objects
+    )
+
+
+def _without_repeated_risks(findings: Sequence[Finding]) -> list[Finding]:
+    """Leave out the findings that add nothing to the others.
+
+    A finding of the catch-all rule for other risks is left out if more specific findings cover its
+    risks, or if the API server refuses its object anyway. The remaining ones go last.
+    """
+    catch_all_rule = RULE_OF_TOPIC[RiskTopic.OTHER].code
+    conflicts = {finding.object for finding in findings if finding.topic is RiskTopic.CONFLICT}
+    specific = []
+    for finding in findings:
+        # The finding about a conflict already says which replicas a forced apply would reset.
+        repeats_conflict = finding.topic is RiskTopic.RESET_REPLICAS and finding.object in conflicts
+        if finding.rule != catch_all_rule and not repeats_conflict:
+            specific.append(finding)
+
+    covered_risks = {risk.key for finding in specific for risk in finding.assessment.risks}
+    refused = {
+        finding.object for finding in specific if finding.assessment.verdict is Verdict.REFUSED
+    }
+    remaining = []
+    for finding in findings:
+        if finding.rule != catch_all_rule or finding.object in refused:
+            continue
+        if any(risk.key not in covered_risks for risk in finding.assessment.risks):
+            remaining.append(finding)
+    return specific + remaining
+
+
+def _queued_resources(manifests: Manifests) -> Iterator[tuple[ObjectName, Source | None]]:
+    """Yield the custom resources that name a queue of Kueue, each with its place in the files."""
+    for resource in manifests.custom:
+        if QUEUE_LABEL in resource.labels:
+            yield ObjectName(resource.kind, resource.namespace, resource.name), resource.source
+    for item in custom_resources_in(manifests.objects):
+        if QUEUE_LABEL in item.metadata.labels:
+            yield ObjectName.of(item), manifests.source(item)
+
+
+def _batch_scheduler_notes(applied: SimulatedApply) -> Iterator[str]:
+    """Yield a note for each batch scheduler that the pods in the manifests use."""
+    schedulers = applied.world.batch_schedulers
+    for name in schedulers:
+        pods = applied.world.store.pods.with_keys(applied.targets_by_pod)
+        owners = {
+            str(applied.targets_by_pod[live.key].shown_name)
+            for live in pods
+            if live.pod.spec.scheduler_name == name
+        }
+        if owners:
+            yield (
+                f"{schedulers[name].name} decides about {join_names(sorted(owners))}. It runs once "
+                f"a second, after kube-scheduler, and takes the first of several equal nodes"
+            )
+
+
+def _file_order(item: Checked) -> tuple[str, int, int, ObjectName]:
+    place = item.place or Source("")
+    return place.file, place.line, place.column, item.object

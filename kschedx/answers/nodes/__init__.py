@@ -1,0 +1,1 @@
+"""The answers about nodes that go away: drains, node upgrades and failures."""

@@ -1,0 +1,213 @@
+"""The answers for `--each`: could any one node be drained, or any one node or zone fail?
+
+A "case" is the drain or the failure of one node, or the failure of all nodes with the same value of
+a label. Each case is simulated on its own, from the cluster as it is now. The report lists the
+cases, and the worst that any of them does to each workload.
+"""
+
+import itertools
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from typing import Final, TypeVar
+
+from kschedx.answers.nodes.drain import DrainPlan
+from kschedx.answers.nodes.failure import FailurePlan, failure_of_nodes
+from kschedx.answers.nodes.fragile import (
+    closing_sentences,
+    doubt_rows,
+    leading_verdict,
+    summarize_drains,
+    summarize_failures,
+    worst_by_workload,
+)
+from kschedx.answers.nodes.known_cases import KnownCases
+from kschedx.answers.nodes.node_cases import Case, SimulatedCase, entry_key
+from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.base.errors import KschedxError
+from kschedx.base.parallel import ParallelMap, map_sequentially
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.base.words import OnProgress, no_progress
+from kschedx.changes.scenarios.drain.maintenance import Maintenance
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.model.api.node import Node
+from kschedx.model.cluster.scheduling.placement import ZONE, is_zone_label
+from kschedx.model.cluster.wording.names import topology_word
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.output.reports.what_if import FragileWorkload, NodeCase, NodeCaseList
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.effect import worst_per_workload
+
+T = TypeVar("T")
+
+EACH_NODE: Final = "node"
+"""The value of --each that takes one node at a time, and not the values of a label."""
+_MIN_NODES_FOR_PARALLEL: Final = 40
+
+
+class CaseRunner(Record, dict=True):
+    """Simulates cases one by one in a cluster. Call `simulate_drains` or `simulate_failures`."""
+
+    snapshot: Snapshot
+    setup: Setup
+    nodes: Sequence[str]
+    """The names of the nodes that the cases cover."""
+    spread: ParallelMap = map_sequentially
+    """The function that distributes the cases over processes in a large cluster."""
+    on_progress: OnProgress = no_progress
+    on_settled: OnSettled[NodeCaseList] = ignore_unfinished
+    """A callback that gets the report before the search for fixes, to show it early."""
+
+    def simulate_drains(self, plan: DrainPlan) -> NodeCaseList:
+        """Simulate the drain of each node on its own."""
+        drain = partial(
+            Maintenance,
+            self._control_plane,
+            self.snapshot,
+            options=plan.options,
+            timing=plan.timing,
+        )
+        cases = [Case(name, (name,), drain((name,))) for name in sorted(self.nodes)]
+        results = self._simulate_cases(cases, "drains")
+        # These are flags such as --ignore-daemonsets, without which kubectl refuses a node.
+        flags = sorted({flag for result in results for flag in result.missing_flags})
+        report = self._build_report(results, "drain")
+        report = replace(
+            report,
+            prediction=summarize_drains(report.workloads, results, flags),
+            missing_flags=tuple(flags),
+            leading_verdict=leading_verdict(report.workloads, results) if flags else None,
+        )
+        return self._add_causes_and_fixes(report, cases, with_fixes=plan.fixes)
+
+    def simulate_failures(self, each: str | None, plan: FailurePlan) -> NodeCaseList:
+        """Simulate the failure of each node, or of each group of nodes with the same label value.
+
+        `each` is the value of --each: "node", or the key of a label. None means each node, and
+        also each zone if there are several.
+        """
+        is_by_node = each in (None, EACH_NODE, f"{EACH_NODE}s")
+        label = None if is_by_node else each  # the label that groups nodes; None for no groups
+        zones = {self.snapshot.all(Node)[name].labels.get(ZONE) for name in self.nodes} - {None}
+        if each is None and len(zones) > 1:
+            label = ZONE
+        fail = partial(failure_of_nodes, self._control_plane, self.snapshot)
+        cases: list[Case] = []
+        if is_by_node:
+            cases += [Case(name, (name,), fail((name,), plan)) for name in sorted(self.nodes)]
+        if label is not None:
+            plan = replace(plan, by_zone=is_zone_label(label))
+            for value, nodes in sorted(self._nodes_by_label_value(label).items()):
+                cases.append(Case(value, tuple(nodes), fail(nodes, plan), topology_word(label)))
+        results = self._simulate_cases(cases, "failures")
+        report = self._build_report(results, "loss")
+        report = replace(
+            report, prediction=summarize_failures(report.workloads, results), label=label or ""
+        )
+        return self._add_causes_and_fixes(report, cases, with_fixes=plan.fixes)
+
+    @cached_property
+    def _control_plane(self) -> ControlPlane:
+        plane = control_plane_of(self.setup, self.snapshot)
+        # The control plane caches the initial state, so all cases share this work.
+        plane.initial_state(self.snapshot)
+        return plane
+
+    def _nodes_by_label_value(self, label: str) -> Mapping[str, Sequence[str]]:
+        """Group the nodes by their value of a label. Raises KschedxError if none has the label."""
+        nodes = self.snapshot.all(Node)
+        groups = dict[str, list[str]]()
+        for name in self.nodes:
+            if label in nodes[name].labels:
+                groups.setdefault(nodes[name].labels[label], []).append(name)
+        if not groups:
+            keys = sorted({key for node in nodes.values() for key in node.labels})
+            # The user may have left out the key's prefix, such as "topology.kubernetes.io/".
+            with_prefix = [key for key in keys if key.endswith(f"/{label}")]
+            similar = with_prefix or closest_names(label, keys, 1)
+            hint = did_you_mean(similar) or f"--each {EACH_NODE} takes one node at a time"
+            raise KschedxError("no-such-node", f"no node has the label {label}", hint=hint)
+        return groups
+
+    def _simulate_cases(self, cases: Sequence[Case], progress_label: str) -> list[SimulatedCase]:
+        """Return the result of each case. A case is not simulated if others imply its result."""
+        known = KnownCases(self._control_plane, self.snapshot)
+        results: dict[tuple[str, str], SimulatedCase] = {}
+
+        def simulate(batch: Iterable[Case]) -> None:
+            for result in self._map_cases(Case.simulate, list(batch), progress_label):
+                results[result.report.domain, result.report.name] = result
+                known.add(result)
+
+        simulate(known.first_to_simulate(cases))
+        for case in cases:
+            if case.key not in results and (result := known.derive_result(case)):
+                results[case.key] = result
+        if remaining := [case for case in cases if case.key not in results]:
+            simulate(remaining)
+        return [results[case.key] for case in cases]
+
+    def _map_cases(
+        self, work: Callable[[Case], T], cases: Sequence[Case], progress_label: str
+    ) -> list[T]:
+        """Return `work(case)` for each case, using several processes if the cluster is large."""
+        counter = itertools.count()
+
+        def work_on(case: Case, on_progress: OnProgress) -> T:
+            on_progress(progress_label, next(counter), len(cases))
+            return work(case)
+
+        is_parallel = len(self.nodes) >= _MIN_NODES_FOR_PARALLEL and bool(cases)
+        map_cases = self.spread if is_parallel else map_sequentially
+        results = map_cases(work_on, cases, self.on_progress)
+        self.on_progress(progress_label, len(cases), len(cases))
+        return results
+
+    def _build_report(self, results: Sequence[SimulatedCase], noun: str) -> NodeCaseList:
+        """Return the report on all cases. `noun` is the word for one case: "drain" or "loss"."""
+        cases = _worst_first([result.report for result in results])
+        return NodeCaseList(
+            scheduler=self.setup.scheduler.name,
+            version_assumed=self.setup.version_assumed,
+            outcome=cases[0].outcome,
+            assessment=Assessment.across([case.assessment for case in cases]),
+            rows=(*doubt_rows(results), *self.setup.doubt_rows(self.snapshot)),
+            outlook=closing_sentences(results, noun),
+            effects=worst_per_workload(effect for case in cases for effect in case.effects),
+            cases=tuple(cases),
+            workloads=worst_by_workload(results),
+            noun=noun,
+        )
+
+    def _add_causes_and_fixes(
+        self, report: NodeCaseList, cases: Sequence[Case], *, with_fixes: bool
+    ) -> NodeCaseList:
+        """Add causes and fixes for the worst workloads, which the answer shows in full."""
+        self.on_settled(report, Settled.ROWS)
+        # Each workload is explained by simulating the first of its worst cases again.
+        entries_by_case: dict[tuple[str, str], list[FragileWorkload]] = {}
+        for entry in report.shown_in_full:
+            if with_fixes or not entry.risk.cause:  # It lacks a fix or a cause.
+                entries_by_case.setdefault((entry.domain, entry.cases[0]), []).append(entry)
+
+        def complete(case: Case) -> list[FragileWorkload]:
+            return case.add_causes_and_fixes(entries_by_case[case.key], with_fixes=with_fixes)
+
+        needed_cases = [case for case in cases if case.key in entries_by_case]
+        results = self._map_cases(complete, needed_cases, "fixes")
+        completed = {entry_key(entry): entry for entries in results for entry in entries}
+        workloads = tuple(completed.get(entry_key(entry), entry) for entry in report.workloads)
+        return replace(report, workloads=workloads)
+
+
+def _worst_first(cases: Sequence[NodeCase]) -> list[NodeCase]:
+    """Sort the cases by severity. Among equally severe ones, the most common cause comes first."""
+    case_counts = Counter((case.outcome, case.cause) for case in cases)
+
+    def rank(case: NodeCase) -> tuple[object, ...]:
+        severity = case.outcome.rank, case.assessment.verdict.rank, not case.harmed, not case.cause
+        return *severity, -case_counts[case.outcome, case.cause], case.name
+
+    return sorted(cases, key=rank)

@@ -1,0 +1,1 @@
+"""The answers about Pending pods: `why`, `watch`, `score`, `queues` and `verify`."""

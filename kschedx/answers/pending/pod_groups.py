@@ -1,0 +1,249 @@
+"""The answer of `kschedx why` for a PodGroup, a Job or a queue of the batch scheduler Volcano.
+
+Volcano starts the pods of a PodGroup (a "gang") together or not at all, so one pod cannot be
+explained alone. This module replays one "session", in which Volcano decides about all queues and
+groups, and reports on the one that the user has named. A `Batch` is the result of such a session.
+"""
+
+from collections.abc import Iterator
+from typing import Self
+
+from kschedx.advice.kubectl import checks
+from kschedx.advice.pipeline import KnownFixes, advise
+from kschedx.advice.remedies.diagnosis_steps.scheduler.volcano import gang_step
+from kschedx.answers.pending.replay import AllReplays
+from kschedx.answers.pending.why import WhyQuestion
+from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.resource_pods import find_resource
+from kschedx.answers.question.setup import Setup
+from kschedx.answers.question.targets import (
+    GROUP_KINDS,
+    find_object_by_name,
+    find_target,
+    kind_named_in_target,
+)
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import OnProgress, join_few_names, join_names, no_progress
+from kschedx.diagnosis.gangs import GroupExplanation, explain_group
+from kschedx.diagnosis.leads.lead import Lead
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.volcano import GROUP_ANNOTATION, PodGroup, Queue, VolcanoJob
+from kschedx.model.cluster.scheduling.pod_groups import group_of_job, unread_kinds
+from kschedx.model.cluster.status.needs import Need, NeedKind
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
+from kschedx.output.reports.queues import QueueRow
+from kschedx.replay.engine.batch import Batch
+from kschedx.replay.engine.scheduler import Ability, Scheduler
+from kschedx.rows.row import Label, Row
+
+
+@with_work_limit
+def why_group_or_queue(
+    snapshot: Snapshot, question: WhyQuestion, setup: Setup, on_progress: OnProgress = no_progress
+) -> PodGroupReport | QueueReport | None:
+    """Explain a queue, a PodGroup, a Volcano Job, or a pending pod that is in a PodGroup.
+
+    Return None if `question` is about anything else. Raises KschedxError unless exactly one object
+    has the given name.
+    """
+    if question.target is None or question.node is not None:
+        return None  # The question is about all pods, or about one node.
+    try:
+        # The ordinary `why` explains the custom resources of operators.
+        if find_resource(snapshot, question.target, question.namespace) is not None:
+            return None
+    except KschedxError:
+        return None  # The ordinary `why` looks among Kueue's jobs too, and else reports the error.
+    name = question.target.partition("/")[2]
+    kind = kind_named_in_target(snapshot, question.target, question.namespace)
+    if kind is not None and kind.source in GROUP_KINDS:
+        namespace = question.namespace
+        if "/" in name:  # The target is "KIND/NAMESPACE/NAME".
+            namespace, _, name = name.partition("/")
+        item = find_object_by_name(snapshot, kind, name, namespace)
+        return _why_named(item, question, _Session.of(snapshot, setup, on_progress))
+    return _why_pod_in_group(snapshot, question.target, question, setup, on_progress)
+
+
+def _why_pod_in_group(
+    snapshot: Snapshot, target: str, question: WhyQuestion, setup: Setup, on_progress: OnProgress
+) -> PodGroupReport | None:
+    """Explain the PodGroup of the pod that `target` names; None if it names no waiting member."""
+    if not snapshot.all(PodGroup):
+        return None
+    try:
+        pod = find_target(snapshot, target, question.namespace)
+    except KschedxError:
+        return None
+    if not isinstance(pod, Pod) or Ability.BATCH not in setup.scheduler_for(pod).abilities:
+        return None
+    group = _group_of_pod(pod, snapshot)
+    if group is None or _missing_kinds(snapshot):
+        return None
+    return _why_group(_Session.of(snapshot, setup, on_progress), group, question, f"Pod {pod.key}")
+
+
+class _Session(Record):
+    """The inputs and the result of one session (scheduling round) of a batch scheduler."""
+
+    setup: Setup
+    scheduler: Scheduler
+    cluster: ClusterView
+    batch: Batch
+
+    @classmethod
+    def of(cls, snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> Self:
+        """Replay one session. Raises KschedxError if the snapshot lacks a kind that it needs."""
+        scheduler = setup.batch_scheduler
+        require_batch_kinds(snapshot)
+        cluster = setup.view_of(snapshot, scheduler)
+        return cls(setup, scheduler, cluster, scheduler.batch(cluster, on_progress))
+
+
+def _group_of_pod(pod: Pod, snapshot: Snapshot) -> PodGroup | None:
+    """Return the PodGroup of a pending pod; None if the pod has no group or is not pending."""
+    if pod.terminal or pod.terminating or pod.spec.node_name:
+        return None
+    name = pod.metadata.annotations.get(GROUP_ANNOTATION, "")
+    return snapshot.get(PodGroup, f"{pod.namespace}/{name}")
+
+
+def _why_named(
+    item: Object, question: WhyQuestion, session: _Session
+) -> PodGroupReport | QueueReport:
+    """Explain the Queue, PodGroup or Volcano Job that the user has named."""
+    if isinstance(item, Queue):
+        return _why_queue(session, item)
+    if isinstance(item, PodGroup):
+        return _why_group(session, item, question)
+    assert isinstance(item, VolcanoJob)
+    group = group_of_job(item, session.cluster.snapshot)
+    if group is None:
+        raise KschedxError(
+            "no-pod-group",
+            f"Volcano Job {key_of(item)} has no PodGroup",
+            hint="Volcano's controller makes it: does it run?",
+        )
+    return _why_group(session, group, question, f"Volcano Job {key_of(item)}")
+
+
+def _why_group(
+    session: _Session, group: PodGroup, question: WhyQuestion, asked: str = ""
+) -> PodGroupReport:
+    """Explain a PodGroup. `asked` is the job or pod that the user named instead of the group."""
+    scheduler = session.scheduler
+    cluster = session.cluster
+    batch = session.batch
+    key = key_of(group)
+    victims = scheduler.victims(key, cluster)
+    explanation = explain_group(batch.groups[key], batch, cluster, victims, asked)
+    explanation = replace(explanation, leads=_find_leads(session, group, explanation))
+    fixes = None
+    # A group that waits for Volcano itself or for terminating pods gets advice without a search.
+    if question.with_fixes and (step := gang_step(explanation)):
+        fixes = advise(KnownFixes([step]))
+    elif question.with_fixes and explanation.state.finding:  # The group is blocked.
+        from kschedx.advice.remedies.queues.pod_groups import GroupSolver
+        from kschedx.advice.searches.solver import SolverSearch
+        from kschedx.advice.wording.fixes import wording_for
+
+        solver = GroupSolver(batch.groups[key], batch, cluster, scheduler, session.setup.server)
+        fixes = replace(
+            advise(SolverSearch(solver.solve, wording_for(solver.pending_pod(), cluster))),
+            shows_all=question.all_fixes,
+        )
+        fixes = fixes.with_check_if_empty(
+            checks.warnings(group.namespace, "what its pods and its job wait for")
+        )
+    queue = batch.queues.get(explanation.queue)
+    return PodGroupReport(
+        scheduler=scheduler.name,
+        group=explanation,
+        queue=None if queue is None else QueueRow.of(queue),
+        fixes=fixes,
+        notes=tuple(batch_notes(batch)),
+        gaps=tuple(_doubt_rows(batch)),
+    )
+
+
+def _find_leads(
+    session: _Session, group: PodGroup, explanation: GroupExplanation
+) -> tuple[Lead, ...]:
+    """Return the faults that may be behind a group's state.
+
+    These are a broken scheduler, and the faults that the group and its waiting pods report.
+    """
+    cluster = session.cluster
+    snapshot = session.cluster.snapshot
+    waiting = (view.pod for view in cluster.waiting.values())
+    pods = [pod for pod in waiting if _group_of_pod(pod, snapshot) is group]
+    need = None
+    # If the replay starts the group or evicts for it, the next step is up to the real scheduler.
+    if pods and (explanation.starts or explanation.evicted):
+        need = Need(NeedKind.DECISION, pods[0].spec.scheduler_name, certain=False)
+    return AllReplays(snapshot, session.setup).leads_for_queued_job([group, *pods], need, cluster)
+
+
+def _why_queue(session: _Session, queue: Queue) -> QueueReport:
+    """Return the report on a queue, with an explanation of each PodGroup that waits in it."""
+    batch = session.batch
+    queued = (group for group in batch.groups.values() if group.queue == queue.name)
+    groups = (explain_group(group, batch, session.cluster) for group in queued)
+    return QueueReport(
+        scheduler=session.scheduler.name,
+        queue=QueueRow.of(batch.queues[queue.name]),
+        groups=tuple(group for group in groups if group.state.is_waiting),
+        notes=tuple(batch_notes(batch)),
+        gaps=tuple(_doubt_rows(batch)),
+    )
+
+
+def _missing_kinds(snapshot: Snapshot) -> tuple[str, ...]:
+    """Return the object kinds that batch scheduling needs but the snapshot did not read."""
+    no_nodes = not snapshot.all(Node) and not snapshot.read(Node)
+    node_kind = [Node.__name__] if no_nodes else []
+    return (*node_kind, *unread_kinds(snapshot))
+
+
+def require_batch_kinds(snapshot: Snapshot) -> None:
+    """Raise KschedxError if nodes, PodGroups or queues were not read into the snapshot."""
+    unread = _missing_kinds(snapshot)
+    if unread:
+        raise KschedxError(
+            "no-queues",
+            f"no {join_names(unread)} objects were read",
+            hint="save them too: kubectl get nodes,pods,podgroups.scheduling.volcano.sh,"
+            "queues.scheduling.volcano.sh -A -o json > FILE",
+        )
+
+
+def batch_notes(batch: Batch) -> Iterator[str]:
+    """Yield notes on what is assumed or uncertain in the replay of a batch scheduler."""
+    if batch.assumed:  # It says why the real configuration is not known.
+        yield f"the scheduler's default configuration is assumed: {batch.assumed}"
+    if batch.not_modelled:
+        yield f"not replayed: {', '.join(batch.not_modelled)}"
+    if batch.may_evict:
+        yield f"{join_names(batch.may_evict)} may evict pods, so a group that waits here may start"
+    if batch.by_chance:
+        yield (
+            "Volcano chooses at random among equal nodes and pods: "
+            "another session may end otherwise"
+        )
+
+
+def _doubt_rows(batch: Batch) -> Iterator[Row]:
+    """Yield the limits of the Volcano replay that could change whether a group starts."""
+    if batch.assumed:
+        yield Row(Label.UNSURE, "Volcano's default configuration is assumed")
+    if batch.not_modelled:
+        names = join_few_names(batch.not_modelled)
+        yield Row(Label.UNSURE, f"not simulated, but in Volcano's configuration: {names}")
+    if batch.may_evict:
+        names = join_few_names(batch.may_evict)
+        yield Row(Label.UNSURE, f"{names} may evict pods, so a gang may start anyway")

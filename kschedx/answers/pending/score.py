@@ -1,0 +1,28 @@
+"""The answer of `kschedx score`: the node that the scheduler would pick for a pod, and why.
+
+It runs one scheduling cycle for the pod, and reports the score that each plugin gives each node.
+"""
+
+from kschedx.answers.question.setup import Setup
+from kschedx.answers.question.targets import find_pod_named
+from kschedx.base.record import replace
+from kschedx.diagnosis.replay import as_new_pod
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.score import ScoreReport, score_report
+from kschedx.replay.engine.scheduler import Ability
+
+
+def score(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) -> ScoreReport:
+    """Score each node that the pod fits on.
+
+    A pod that is already on a node is treated as if it were not scheduled yet. Raises KschedxError
+    unless exactly one pod matches `target`.
+    """
+    pod = find_pod_named(snapshot, target, namespace)
+    scheduler = setup.scheduler_for(pod)
+    scheduler.require(Ability.SCORE)
+    view, cluster = as_new_pod(pod, setup.view_of(snapshot, scheduler))
+    # Only the fitting nodes matter, so skip the other nodes' further reasons, and preemption.
+    attempt = scheduler.attempt(view, cluster, every_rule=False, dry_runs=False)
+    report = score_report(attempt, version_assumed=setup.version_assumed)
+    return replace(report, on_node=pod.spec.node_name)

@@ -1,0 +1,524 @@
+"""Answers `kschedx why`: the reasons why one pod, a workload's pods or all pods are Pending.
+
+Start at `why`. The *target* is the object that the user names. Without one, the answer is an
+*overview* of all Pending pods. `AllReplays` computes what the scheduler decides about each pod,
+`investigate` derives a diagnosis from that, and pods with the same reasons are reported as one
+group. The search for fixes is slow, so a *preview* of the report is passed to `on_settled` first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from kschedx.answers.overview.notes import (
+    crash_rows,
+    crashing_pods,
+    held_node_rows,
+    nodes_held_by,
+    recovery_rows,
+)
+from kschedx.answers.pending.grouping import group_by_reasons, grouped_report, grouping_key
+from kschedx.answers.pending.replay import AllReplays, ExplainedPod, Replay, map_pending, pods_in
+from kschedx.answers.pending.subjects import (
+    OTHER_SUBJECT_WORDS,
+    effect_on_cron_job,
+    find_other_subject,
+    held_up_workloads,
+    investigate_subject,
+    require_namespace,
+    subject_for,
+    with_tested_fixes,
+)
+from kschedx.answers.pending.why_additions import (
+    add_nearby_reports,
+    add_overview_and_doubts,
+    add_sibling_count,
+    sort_template_faults_first,
+)
+from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.resource_pods import ResourcePods, find_resource
+from kschedx.answers.question.setup import Setup
+from kschedx.answers.question.targets import (
+    complete_target_with_kind,
+    find_node,
+    find_target,
+    means_all_pods,
+    resolve_hpa_target,
+)
+from kschedx.base.errors import KschedxError
+from kschedx.base.parallel import ParallelMap, map_sequentially
+from kschedx.base.record import Record, field, replace
+from kschedx.base.words import (
+    OnProgress,
+    no_progress,
+)
+from kschedx.diagnosis.investigation import Investigation, investigate
+from kschedx.diagnosis.replay import replay_on_node
+from kschedx.diagnosis.reported.placement import rejected_pods
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import QUEUE_LABEL
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.selectors import EVERYTHING, Selector
+from kschedx.model.api.workloads.job import Job
+from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.cluster.nodes.dead_nodes import DeadNodes
+from kschedx.model.cluster.workloads.pod_counts import jobs_of
+from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
+from kschedx.model.snapshot.bare_names import BARE_KINDS
+from kschedx.model.snapshot.kinds import KUEUE
+from kschedx.model.snapshot.other_objects import with_full_kind
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.explanation import Explanation
+from kschedx.output.reports.explanation_stages import (
+    complete_outline,
+    explain,
+    explain_briefly,
+    outline_of,
+    with_summary,
+)
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.output.reports.why import WhyReport, dead_node_rows
+from kschedx.rows.row import Label, Row
+
+if TYPE_CHECKING:
+    from kschedx.answers.pending.admission import Admissions
+    from kschedx.diagnosis.kueue.owners import QueuedJob
+
+
+class WhyQuestion(Record):
+    """The pods that `why` should explain, and the options of the explanation."""
+
+    target: str | None = None
+    """The pod or workload as "POD", "NAMESPACE/POD" or "KIND/NAME"; None for all Pending pods."""
+    namespace: str | None = None
+    """The namespace to look in; None for all namespaces."""
+    selector: Selector = EVERYTHING
+    node: str | None = None
+    """The name of one node to check the pod against; None to check all nodes."""
+    with_nodes: bool = False
+    """Whether to list every node with its reasons for rejecting the pod."""
+    with_fixes: bool = False
+    """Whether to search for fixes. An overview has them only for its first rows."""
+    all_fixes: bool = False
+    """Whether to search for more than the first few fixes."""
+    for_short_screen: bool = False
+    """Whether the report is only for the default text output, which shows few fixes and details."""
+    spread: ParallelMap = map_sequentially
+    """The function that computes the explanations of many pods, possibly in parallel."""
+    on_settled: OnSettled[WhyReport] = ignore_unfinished
+    """A callback that gets previews of the report. It is called only if there is a target."""
+
+    def without_previews(self) -> WhyQuestion:
+        return replace(self, on_settled=ignore_unfinished)
+
+
+@with_work_limit
+def why(
+    snapshot: Snapshot,
+    question: WhyQuestion,
+    setup: Setup,
+    on_progress: OnProgress = no_progress,
+) -> WhyReport:
+    """Explain why the selected pods are Pending.
+
+    Raises KschedxError if a named pod, workload or node is not in the snapshot.
+    """
+    # `kschedx why pods` means the same as `kschedx why`.
+    if (
+        question.target
+        and not question.node
+        and means_all_pods(snapshot, question.target, question.namespace)
+    ):
+        question = replace(question, target=None)
+    question = replace(question, target=_resolve_target(question, snapshot, setup))
+    if setup.read_metrics is not None:  # A live cluster can also tell what the pods really use.
+        from kschedx.answers.question.live_use import with_metrics_near
+
+        pods = _find_pods_in_question(question, snapshot, setup)
+        snapshot, setup = with_metrics_near(pods, snapshot, setup)
+    replays = AllReplays(snapshot, setup, on_progress)
+    if question.target is None:  # An overview is only shown when it is complete.
+        question = question.without_previews()
+    report = _build_report(question, replays)
+    # `snapshot.unknown` has the fields that the input lacks, as in pasted `kubectl describe` text.
+    adds_overview_fixes = question.with_fixes and report.is_overview and not snapshot.unknown
+    if not adds_overview_fixes:
+        return report
+    from kschedx.answers.overview.fixes import with_overview_fixes
+
+    def answer_for(target: str) -> WhyReport:
+        # Compute the full answer: a row for several workloads may show another fix than the first.
+        row_question = replace(
+            question.without_previews(), target=target, selector=EVERYTHING, for_short_screen=False
+        )
+        return _build_report(row_question, replays)
+
+    return with_overview_fixes(report, replays, answer_for)
+
+
+def _resolve_target(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> str | None:
+    """Return the target that is to be explained, which is usually the one in the question.
+
+    An HPA is replaced with the workload that it scales. A pod that the user's --with or --without
+    has stopped is replaced with its workload.
+    """
+    if question.target is None:
+        return None
+    namespace, _, name = question.target.removeprefix("pod/").rpartition("/")
+    for key, workload in setup.replaced.items():
+        asked_key = f"{namespace or question.namespace or workload.namespace}/{name}"
+        if key == asked_key and key not in snapshot.all(Pod):
+            return f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
+    return resolve_hpa_target(snapshot, question.target, question.namespace)
+
+
+def _find_pods_in_question(
+    question: WhyQuestion, snapshot: Snapshot, setup: Setup
+) -> Sequence[Pod]:
+    """Return the pods that the question is about; none if its target is not found."""
+    if question.target is None:
+        _, pods = pods_in(snapshot, question.namespace)
+        return [pod for pod in pods if pod.pending and question.selector.matches(pod.labels)]
+    with suppress(KschedxError):  # The error is raised again when the answer is built.
+        target_name = with_full_kind(question.target, snapshot)
+        target = _find_target(snapshot, target_name, question.namespace, admissions=None)
+        if isinstance(target, Pod):
+            return [target]
+        if isinstance(target, Namespace):
+            _, namespace_pods = pods_in(snapshot, target.name)
+            return namespace_pods
+        if not isinstance(target, list):
+            return subject_for(target, snapshot, setup.server).pods
+    return []
+
+
+def _build_report(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+    report = add_overview_and_doubts(_explain_question(question, replays), replays)
+    if question.with_fixes and report.overview and report.overview[0].placed_count is not None:
+        from kschedx.answers.overview.remedies import with_fix_for_remaining_pods
+
+        return with_fix_for_remaining_pods(report, replays)
+    return report
+
+
+def _explain_question(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+    """Explain the target. For pasted output of kubectl, infer the target if there is none."""
+    snapshot = replays.snapshot
+    is_pasted_text = bool(snapshot.unknown)
+    is_open_question = question.target is None and question.selector.empty
+    if not (is_pasted_text and is_open_question):
+        return _explain_target(question, replays)
+    from kschedx.answers.pending.excerpt_subject import guess_target, with_rest_of_excerpt
+
+    # Pasted text is often about one object, which the user then need not name.
+    namespace, pods = pods_in(snapshot, question.namespace)
+    target = guess_target(pods, snapshot, namespace)
+    report = _explain_target(replace(question, target=target), replays)
+    return with_rest_of_excerpt(report, target, namespace, replays.any_cluster)
+
+
+def _explain_target(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+    """Look up the target and explain it, including its state in Kueue if it is queued there."""
+    snapshot = replays.snapshot
+    if question.target is None:
+        return _explain_all_pending(question, replays)
+    admissions = kueue_admissions_of(replays)
+    target_name = with_full_kind(question.target, snapshot)
+    target = _find_target(snapshot, target_name, question.namespace, admissions)
+    # A namespace stands for its pods. One that is being deleted is explained as an object instead.
+    if isinstance(target, Namespace) and not target.metadata.deletion_timestamp:
+        report = _explain_all_pending(
+            replace(question, target=None, namespace=target.name), replays
+        )
+        return replace(report, names_namespace=True)
+    if isinstance(target, list):  # The target is known only from Kueue's Workload objects.
+        pods = [pod for queued_job in target for pod in queued_job.pods]
+        explainer = _Explainer(replays, replace(question, for_short_screen=False))
+        report = explainer.with_fixes(grouped_report(replays, explainer.explain_all(pods)))
+        report = replace(report, asked=str(target[0].owner), names_queued=True)
+        queued = target
+    else:
+        queued = (
+            admissions.jobs_of(_object_admitted_by_kueue(target, snapshot)) if admissions else []
+        )
+        if queued:
+            # Kueue's part may come first in the answer and renumber the fixes, so show no preview.
+            question = replace(question.without_previews(), for_short_screen=False)
+        report = _explain_object(target, question, replays)
+        if report.node is not None:  # The answer is only about the node given with --node.
+            return report
+        report = add_nearby_reports(report, target, replays)
+    if admissions is None or not queued:
+        return report
+    return admissions.add_answer(
+        report,
+        queued,
+        with_fixes=question.with_fixes,
+        all_fixes=question.all_fixes,
+        pod=target if isinstance(target, Pod) else None,
+    )
+
+
+def _object_admitted_by_kueue(
+    target: Object | ResourcePods, snapshot: Snapshot
+) -> Object | ResourcePods:
+    """Return the object that Kueue admits for a target, which is usually the target itself.
+
+    For a CronJob, it is the oldest unfinished Job, because that one has waited longest.
+    """
+    if isinstance(target, PodOwner) and target.runs_on_schedule:
+        return next((job for job in jobs_of(target, snapshot) if not job.has_ended), target)
+    return target
+
+
+def kueue_admissions_of(replays: AllReplays) -> Admissions | None:
+    """Return the explainer of Kueue's admission; None if the snapshot shows no sign of Kueue."""
+    snapshot = replays.snapshot
+    has_queue_label = (QUEUE_LABEL in job.metadata.labels for job in snapshot.all(Job).values())
+    if not any(snapshot.all(kind.type_if_loaded) for kind in KUEUE) and not any(has_queue_label):
+        return None
+    from kschedx.answers.pending.admission import Admissions
+
+    return Admissions(replays)
+
+
+def _find_target(
+    snapshot: Snapshot, target: str, namespace: str | None, admissions: Admissions | None
+) -> Object | ResourcePods | list[QueuedJob]:
+    """Find the object that `target` names. Raises KschedxError unless exactly one matches.
+
+    `ResourcePods` stands for a custom resource and its pods. A list is returned for a target that
+    only Kueue knows: a Workload object, or its owner.
+    """
+    target = complete_target_with_kind(snapshot, target, namespace, BARE_KINDS)
+    try:
+        return (
+            find_other_subject(snapshot, target, namespace)
+            or find_resource(snapshot, target, namespace)
+            or find_target(snapshot, target, namespace, OTHER_SUBJECT_WORDS)
+        )
+    except KschedxError:
+        if admissions and (queued := admissions.find_named_jobs(target, namespace)):
+            return queued
+        # If the namespace does not exist, that is the more useful error.
+        _, *names = target.split("/")
+        require_namespace(snapshot, names[0] if len(names) > 1 else namespace)
+        raise
+
+
+def _explain_object(
+    target: Object | ResourcePods, question: WhyQuestion, replays: AllReplays
+) -> WhyReport:
+    """Explain a pod or a workload. With --node, check one of the pods against that node."""
+    snapshot = replays.snapshot
+    if question.node is None:
+        if isinstance(target, Pod):
+            return _explain_pod(target, question, replays)
+        return _explain_workload(target, question, replays)
+    node = find_node(snapshot, question.node)
+    if not isinstance(target, Pod):
+        report = _explain_workload(target, question.without_previews(), replays)
+        if report.featured_explanation is None:
+            return report
+        target = snapshot.all(Pod)[report.featured_explanation.pod.key]
+    replay = replays.of(target)
+    report = grouped_report(
+        replays, [(target, replay.explain(target, with_nodes=question.with_nodes))]
+    )
+    view = replay.cluster.nodes[node.name]
+    return replace(report, node=replay_on_node(target, view, replay.cluster, replay.scheduler))
+
+
+def _explain_pod(pod: Pod, question: WhyQuestion, replays: AllReplays) -> WhyReport:
+    replay = replays.of(pod)
+    with_nodes = question.with_nodes
+    evidence = replay.evidence(pod, with_nodes=with_nodes, with_remedies=question.with_fixes)
+    investigation = investigate(evidence)
+
+    def report_with(explanation: Explanation) -> WhyReport:
+        return grouped_report(replays, [(pod, ExplainedPod(evidence.replayed_result, explanation))])
+
+    # Show the verdict early. The full explanation is slower, as it simulates what waiting brings.
+    brief_report = add_sibling_count(report_with(explain_briefly(investigation)), pod, replays)
+    question.on_settled(brief_report, Settled.VERDICT)
+    report = replace(
+        report_with(explain(investigation, with_nodes=with_nodes)),
+        on_cron_job=effect_on_cron_job(pod, replays),
+        alike_count=brief_report.alike_count,
+        stands_for_workload=brief_report.stands_for_workload,
+    )
+    if not question.with_fixes:
+        return report
+    question.on_settled(add_overview_and_doubts(report, replays), Settled.OUTLOOK)
+    return _Explainer(replays, question, {pod.key: investigation}).with_fixes(report)
+
+
+def _explain_all_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+    """Explain all Pending pods that the question's namespace and selector match."""
+    snapshot = replays.snapshot
+    require_namespace(snapshot, question.namespace)
+    namespace, pods = pods_in(snapshot, question.namespace)
+    pods = [pod for pod in pods if question.selector.matches(pod.labels)]
+    report = grouped_report(replays, _Explainer(replays, question).explain_all(pods))
+    asked = "all namespaces" if namespace is None else f"namespace {namespace}"
+    if admissions := kueue_admissions_of(replays):
+        report = admissions.add_overview(
+            report, admissions.waiting_jobs(namespace, question.selector)
+        )
+    held_up = list(held_up_workloads(replays, namespace, question.selector))
+    faulty = [workload for workload in held_up if workload.is_fault]
+    is_empty = not (pods or report.admissions or held_up)
+    notes: tuple[Row, ...] = ()
+    if is_empty:  # Without a note, the empty answer could be mistaken for a healthy cluster.
+        label_clause = "" if question.selector.empty else " with these labels"
+        namespace_clause = "" if namespace is None else f" in {asked}"
+        notes += (Row(Label.FOUND, f"no pods{label_clause} were found{namespace_clause}"),)
+    if Node.__name__ in snapshot.unread:  # Keep the note on the missing rights to list nodes.
+        notes += report.note_rows
+    namespace_object = snapshot.get(Namespace, namespace or "")
+    if namespace_object is not None and namespace_object.metadata.deletion_timestamp:
+        text = f"{asked} is being deleted: to see what holds it, ask about ns/{namespace}"
+        notes += (Row(Label.FOUND, text),)
+
+    # Also mention problems that involve no Pending pod. If the answer has other entries, the less
+    # important of these notes are shown only with --details.
+    has_others = bool(report.explanations or report.admissions or faulty)
+    if dead_nodes := DeadNodes.among(pods, snapshot):
+        listed = {f"{workload.kind} {workload.namespace}/{workload.name}" for workload in faulty}
+        is_already_listed = bool(dead_nodes.waiting) and listed.issuperset(dead_nodes.waiting)
+        notes += tuple(dead_node_rows(dead_nodes, has_others=has_others, is_said=is_already_listed))
+    crashes = dict(crashing_pods(pods, replays))
+    notes += tuple(crash_rows(crashes, has_others=has_others))
+    notes += tuple(recovery_rows(held_up, has_others=has_others))
+    held_nodes = nodes_held_by(pods, snapshot)
+    notes += tuple(held_node_rows(held_nodes, has_others=has_others))
+    return replace(
+        report,
+        asked=asked,
+        dead_nodes=dead_nodes,
+        crashing=tuple(crashes),
+        held_nodes=held_nodes,
+        all_namespaces=namespace is None,
+        note_rows=notes,
+        is_empty=is_empty,
+        lacks_pods=snapshot.lacks_pods,
+        lacking=tuple(workload for workload in faulty if workload.missing),
+        stuck=tuple(workload for workload in faulty if not workload.missing),
+        rejected=rejected_pods(pods, snapshot),
+    )
+
+
+def _explain_workload(
+    item: Object | ResourcePods, question: WhyQuestion, replays: AllReplays
+) -> WhyReport:
+    """Explain the state of a workload, or of any other object with pods, and its Pending pods."""
+    subject = subject_for(item, replays.snapshot, replays.setup.server)
+    explainer = _Explainer(replays, question)
+    # The current revision is the one to repair, so one of its pods must be explained in full.
+    pending = [pod for pod in subject.pods if pod.pending]
+    outdated = outdated_pod_keys(subject.item, pending, replays.snapshot)
+    explained = explainer.explain_all(pod for pod in pending if pod.key not in outdated)
+    if outdated:
+        explained += explainer.explain_all(pod for pod in pending if pod.key in outdated)
+    report = grouped_report(replays, explained, outdated)
+    workload, investigation = investigate_subject(subject, replays)
+    state = subject.state
+    name = f"{state.namespace}/{state.name}".lstrip("/")
+    report = replace(
+        report,
+        explanations=sort_template_faults_first(report.explanations, subject.pods, outdated),
+        rejected=rejected_pods(subject.pods, replays.snapshot),
+        asked=f"{state.kind} {name}",
+        workload=workload,
+    )
+    if not question.with_fixes:
+        return report
+    unfinished = add_overview_and_doubts(report, replays)
+    if settled := unfinished.settled_before_fixes:
+        question.on_settled(unfinished, settled)
+    if investigation is not None:
+        report = replace(report, workload=with_tested_fixes(workload, investigation, replays))
+    return explainer.with_fixes(report)
+
+
+class _Explainer(Record):
+    """Explains the pods of one question, and later searches for their fixes."""
+
+    replays: AllReplays
+    question: WhyQuestion
+    saved_investigations: dict[str, Investigation] = field(default_factory=dict)
+    """By pod key, those that the search for fixes will need. Keeping all takes too much memory."""
+
+    def explain_all(self, pods: Iterable[Pod]) -> list[tuple[Pod, ExplainedPod]]:
+        """Return (pod, explanation) for each of the given pods that is Pending.
+
+        A report shows only the *leader* of each group, the pod with the lowest key. The other pods
+        get an *outline*: a cheap explanation that is just enough to find their group.
+        """
+        pending = {pod.key: pod for pod in pods if pod.pending}
+        lowest_key = min(pending, default="")  # This pod certainly leads its group.
+        leader_keys: dict[object, str] = {}  # The lowest pod key in each group so far.
+
+        def explain_pod(replay: Replay, pod: Pod) -> ExplainedPod:
+            investigation = self._investigate(replay, pod)
+            if self._wants_fixes and pod.key == lowest_key:
+                self.saved_investigations[lowest_key] = investigation
+            outline = outline_of(investigation)
+            replayed = investigation.evidence.replayed_result
+            group = grouping_key(outline)
+            if group in leader_keys and leader_keys[group] < pod.key:
+                return ExplainedPod(replayed, outline, is_outline=True)
+            leader_keys[group] = pod.key
+            with_nodes = self.question.with_nodes
+            if self.question.for_short_screen and not (self.question.target or with_nodes):
+                return ExplainedPod(replayed, with_summary(outline, investigation, with_rows=False))
+            return ExplainedPod(
+                replayed, complete_outline(outline, investigation, with_nodes=with_nodes)
+            )
+
+        # The simulations for fixes share one work limit, which other processes could not draw on.
+        map_function = map_sequentially if self._wants_fixes else self.question.spread
+        explained = map_pending(self.replays, pending.values(), explain_pod, map_function)
+
+        # `map_pending` explains only one of several equal pods. A leader may thus have received the
+        # outline of a pod with a higher key. Explain such pods again, this time in full.
+        pods_to_redo = []
+        for members in group_by_reasons(explained):
+            _, leader_result = members[0]
+            if leader_result.is_outline:
+                pods_to_redo.append(pending[leader_result.explanation.pod.key])
+        leader_keys.clear()
+        redone = {pod.key: explain_pod(self.replays.of(pod), pod) for pod in pods_to_redo}
+        return [(pod, redone.get(result.explanation.pod.key, result)) for pod, result in explained]
+
+    @property
+    def _wants_fixes(self) -> bool:
+        return self.question.with_fixes and self.question.target is not None
+
+    def _investigate(self, replay: Replay, pod: Pod) -> Investigation:
+        options = {"with_nodes": self.question.with_nodes, "with_remedies": self._wants_fixes}
+        return investigate(replay.evidence(pod, **options, with_drift=False))
+
+    def with_fixes(self, report: WhyReport) -> WhyReport:
+        """Add the fixes for each group of pods, or only for the first if no other is shown."""
+        if not self._wants_fixes:
+            return report
+        # A workload's own fixes are numbered after those of all its pods, so all must be known.
+        has_workload_fixes = report.workload is not None and bool(report.workload.fixes.items)
+        only_shown = self.question.for_short_screen and not has_workload_fixes
+
+        def search(explanation: Explanation) -> Explanation:
+            if only_shown and explanation is not report.featured_explanation:
+                return explanation
+            pod = self.replays.snapshot.all(Pod)[explanation.pod.key]
+            replay = self.replays.of(pod)
+            investigation = self.saved_investigations.get(pod.key) or self._investigate(replay, pod)
+            return replay.with_fixes(
+                explanation, investigation, all_fixes=self.question.all_fixes, only_shown=only_shown
+            )
+
+        return replace(report, explanations=tuple(map(search, report.explanations)))

@@ -1,0 +1,191 @@
+"""Adds context to a report of `kschedx why`, once its pods are explained.
+
+That is: notes on what the input lacks, problems that nearby objects report, and the number of pods
+with the same problem. A report has one `Explanation` for each group of pods, and the *featured* one
+is shown in full. A *replay* is kschedx's own computation of what the scheduler decides, and a `Row`
+is one labelled line of the answer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator, Sequence
+from typing import Final
+
+from kschedx.answers.pending.replay import AllReplays
+from kschedx.answers.question.resource_pods import ResourcePods
+from kschedx.base.record import replace
+from kschedx.base.words import inflect, noun_and_names
+from kschedx.diagnosis.reported.agreement import AgreementStatus
+from kschedx.diagnosis.situation import FITS_NO_NODE
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.workload import REVISION_LABEL
+from kschedx.model.cluster.status.surroundings import Surroundings
+from kschedx.model.cluster.storage.claims import claim_name
+from kschedx.model.cluster.workloads.pod_workload import BARE_POD, top_workload
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.explanation import Explanation
+from kschedx.output.reports.why import WhyReport
+from kschedx.rows.row import Label, Row
+
+_UNKNOWN_RULES_NOTE: Final = (
+    "a field that the input lacks, such as an affinity or a sidecar, may change the replay"
+)
+
+_TEMPLATE_FAULT_CODES: Final = ("image-not-pulled", "missing-configuration", "memory-limit-too-low")
+"""The codes of the diagnoses that every pod of the same template gets, once it has a node."""
+
+
+def add_overview_and_doubts(report: WhyReport, replays: AllReplays) -> WhyReport:
+    """Return the report with its overview of causes, and with notes on what the input lacks."""
+    snapshot = replays.snapshot
+    if report.asked:  # This is empty for a single pod, which needs no overview.
+        from kschedx.answers.overview.order import with_overview
+
+        report = with_overview(report, replays)
+    notes = [*report.note_rows]
+    notes += _note_unknown_fields(report, snapshot)
+    notes += _note_unread_claims(report, snapshot)
+    notes += (Row(Label.UNSURE, warning) for warning in snapshot.warnings)
+    if any(explanation.was_replayed for explanation in report.explanations):
+        notes += replays.setup.version_rows
+    return replace(report, note_rows=tuple(notes), effects=replays.setup.effects)
+
+
+def _note_unknown_fields(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:
+    """Yield a note if the scheduler was replayed although the input lacks fields of pods."""
+    # A `placement` means that the pod has a node already.
+    replayed = [
+        explanation
+        for explanation in report.explanations
+        if explanation.was_replayed and explanation.placement is None
+    ]
+    if replayed and snapshot.unknown_fields_in(Pod):
+        # If the real scheduler's messages agree with the replay, only --details shows the note.
+        is_confirmed = all(
+            set(explanation.agreements) == {AgreementStatus.AGREES} for explanation in replayed
+        )
+        yield Row(Label.UNSURE, _UNKNOWN_RULES_NOTE, is_detail=is_confirmed)
+
+
+def _note_unread_claims(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:
+    """Yield a note if the pod fits no node, and the input lacks some of its volume claims.
+
+    The answer then considers all nodes, although a volume may allow only some of them.
+    """
+    featured = report.featured_explanation
+    if (
+        featured is None
+        or featured.situation not in FITS_NO_NODE
+        or featured.diagnosis.code == "kinds-not-read"
+    ):
+        return
+    pod = snapshot.all(Pod)[featured.pod.key]
+    names = filter(None, (claim_name(pod, volume) for volume in pod.spec.volumes))
+    missing = [
+        name for name in names if not snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
+    ]
+    if missing and not snapshot.read(PersistentVolumeClaim, pod.namespace):
+        claims = f"{noun_and_names('claim', missing)} {inflect(len(missing), 'was', 'were')}"
+        yield Row(Label.UNSURE, f"its {claims} not read, and a volume may allow only some nodes")
+
+
+def add_nearby_reports(
+    report: WhyReport, target: Object | ResourcePods, replays: AllReplays
+) -> WhyReport:
+    """Add the problems that objects near the target report, such as the pod's node or volumes."""
+    snapshot = replays.snapshot
+    featured = report.featured_explanation
+    subjects = [target.resource_object(snapshot) if isinstance(target, ResourcePods) else target]
+    nodes: set[str] = set()
+    if featured:
+        featured_pod = snapshot.all(Pod)[featured.pod.key]
+        subjects.insert(0, featured_pod)
+        node_name = featured_pod.spec.node_name
+        nodes = {node_name} if node_name else set(featured.usable)
+
+    # Collect what the answer already says, so that it is not repeated. `statements` are quotes from
+    # events and fields, and `leads` name other workloads that may be at fault.
+    diagnoses = [part.diagnosis for part in (featured, report.workload) if part is not None]
+    codes = {diagnosis.code for diagnosis in diagnoses}
+    quoted = {statement.source for diagnosis in diagnoses for statement in diagnosis.statements}
+    if report.workload is not None and report.workload.recovers:
+        codes.add("quota-exceeded")  # The Warnings on a quota that frees up would only alarm.
+    if featured and featured.scale_up:
+        quoted.update(featured.scale_up.events_read)
+    shown_leads = [lead for diagnosis in diagnoses for lead in diagnosis.leads if lead.rows]
+    named_workloads = {link.key for lead in shown_leads for link in lead.chain}
+
+    pods = [snapshot.all(Pod)[pod.key] for group in report.explanations for pod in group.pods]
+    surroundings = Surroundings(
+        replays.any_cluster, subjects, nodes, quoted, codes, named_workloads, pods
+    )
+    # If a fix is proven or nothing is wrong, reports of other objects would only distract.
+    only_own = _is_solved(report) or not report.finding
+    return replace(report, also_reported=surroundings.reports(only_own=only_own))
+
+
+def _is_solved(report: WhyReport) -> bool:
+    """Return whether a simulation has shown that the first fix helps all pods."""
+    fixes = (
+        report.featured_explanation.fixes if report.featured_explanation else report.creation_fixes
+    )
+    if not fixes or not fixes.items:
+        return False
+    return fixes.items[0].is_simulated and fixes.items[0].solves_problem
+
+
+def add_sibling_count(report: WhyReport, pod: Pod, replays: AllReplays) -> WhyReport:
+    """Add to the report on one pod how many Pending pods of its workload are scheduled alike."""
+    snapshot = replays.snapshot
+    replay = replays.of(pod)
+    waiting = replay.cluster.waiting
+    owner = top_workload(pod, snapshot)
+    (explanation,) = report.explanations
+    fits_a_node = bool(explanation.winners)
+    if owner.kind == BARE_POD or pod.key not in waiting or fits_a_node:
+        return report
+    pending_keys = []
+    for other in snapshot.all(Pod).values():
+        is_pending_nearby = other.namespace == pod.namespace and other.pending
+        if is_pending_nearby and top_workload(other, snapshot) == owner:
+            pending_keys.append(other.key)
+    # The scheduler treats pods with the same equivalence key alike.
+    equivalence_key = replay.scheduler.equivalence_key
+    pod_equivalence_key = equivalence_key(waiting[pod.key])
+    alike_count = sum(
+        key in waiting and equivalence_key(waiting[key]) == pod_equivalence_key
+        for key in pending_keys
+    )
+    # The owner can be a pod, as for Spark's executors. A pod without a uid comes from a manifest,
+    # and is not Pending yet. In neither case does the pod stand for a workload.
+    has_workload = owner.kind != Pod.kind_name and bool(pod.metadata.uid)
+    stands_for_all = has_workload and alike_count == len(pending_keys) and not snapshot.lacks_pods
+    return replace(report, alike_count=alike_count, stands_for_workload=stands_for_all)
+
+
+def sort_template_faults_first(
+    explanations: Sequence[Explanation], pods: Sequence[Pod], outdated: Container[str]
+) -> tuple[Explanation, ...]:
+    """Move the explanations to the front that show a fault in the pod template, like a bad image.
+
+    Finding a node for the other pods would not help, because they would not start either. The
+    template is not at fault if another of the `pods` has the same revision and is Ready. A fault of
+    the `outdated` pods comes last instead, because their template has been replaced already.
+    """
+    working_revisions = {_revision_of(pod) for pod in pods if pod.ready}
+    suspect_keys = {pod.key for pod in pods if _revision_of(pod) not in working_revisions}
+
+    def order(explanation: Explanation) -> tuple[bool, bool]:
+        key = explanation.pod.key
+        is_fault = explanation.diagnosis.code in _TEMPLATE_FAULT_CODES
+        return is_fault and key in outdated, not (is_fault and key in suspect_keys)
+
+    return tuple(sorted(explanations, key=order))
+
+
+def _revision_of(pod: Pod) -> tuple[str, str]:
+    """Return what identifies the pod's template: its controller's name and its revision label."""
+    owner = pod.metadata.controller
+    return owner.name if owner else "", pod.labels.get(REVISION_LABEL, "")

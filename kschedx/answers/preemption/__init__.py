@@ -1,0 +1,1 @@
+"""The answer of `kschedx preempt`: whether a priority would help, and who would be evicted."""

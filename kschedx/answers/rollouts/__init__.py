@@ -1,0 +1,1 @@
+"""The answers of `kschedx simulate-upgrade` about the rollouts of workloads."""

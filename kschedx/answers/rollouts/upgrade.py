@@ -1,0 +1,274 @@
+"""Answers `kschedx simulate-upgrade` for one workload: will its rollout complete?
+
+The rollout is simulated with several orders of events, because a real one depends on timing. The
+report describes the worst of these runs, and the fixes that get a stuck rollout to complete. A
+`Row` is one labelled line of the answer that the user reads. A `ControlPlane` holds the simulated
+scheduler and its caches.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from kschedx.advice.kubectl import checks
+from kschedx.advice.searches.change_fixes import ChangeFixes
+from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
+from kschedx.answers.any_change.change_fixes import search_change_fixes
+from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.base.errors import KschedxError
+from kschedx.base.parallel import ParallelMap, map_sequentially
+from kschedx.base.record import field, replace
+from kschedx.changes.detection.assess import assess
+from kschedx.changes.detection.card import card_rows_with_grace_periods
+from kschedx.changes.detection.if_harmless import answer_outlook
+from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
+from kschedx.changes.detection.rollout_result import RolloutResult
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+from kschedx.changes.scenarios.rollout.assumptions import (
+    assumption_on_grace_period,
+    general_assumptions,
+)
+from kschedx.changes.scenarios.rollout.change import (
+    differences,
+)
+from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
+from kschedx.changes.scenarios.rollout.description import describe
+from kschedx.changes.scenarios.rollout.policies import compare_policies
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.model.api.meta import Object
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.clock import Timing, format_duration
+from kschedx.model.cluster.mutations.addition import describe_additions
+from kschedx.model.cluster.mutations.new_pod import assumption_on_webhooks
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import (
+    Owner,
+    pods_of,
+)
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.output.reports.upgrade import RolloutReport
+from kschedx.replay.apiserver.write import manifests_in
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.rollout import Rollout
+from kschedx.replay.simulate.unready_pods import Recovery
+from kschedx.rows.row import Row, in_label_order
+
+NO_NEW_PODS = "no other pods are created during the rollout"
+"""The assumption that the report states if no competing new pods were simulated."""
+
+
+class UpgradeOptions(AssessmentOptions, kw_only=True):
+    """The options of a rollout simulation, including which further analyses to run."""
+
+    timing: Timing = field(default_factory=Timing)
+    never_ready: bool = False
+    """Whether to assume that the new pods never become Ready."""
+    also: tuple[Workload, ...] = ()
+    """The workloads that are applied at the same time as the simulated workload.
+
+    They are applied in the order of this list. The list may include the simulated workload itself.
+    """
+    rows: tuple[Row, ...] = ()
+    """The rows on side effects of the change, such as deleted objects, and on what is unknown."""
+    assumptions: tuple[str, ...] = ()
+    """Further assumptions about the change. Text output shows them only with --details."""
+    fixes: bool = True
+    """Whether to search for fixes."""
+    all_fixes: bool = True
+    """Whether to search also for the fixes that the default text output does not show."""
+    policies: bool = True
+    """Whether the search for fixes also tries two hypothetical scheduler policies.
+
+    With "hold", upgraded pods are scheduled first. With "reserve", an old pod's capacity is kept
+    for its replacement.
+    """
+    with_outlook: bool = True
+    """Whether the report says in which state the change ends. That may take another simulation."""
+    parallel_map: ParallelMap = map_sequentially
+    """The function that runs the simulations of many workloads, possibly in parallel."""
+    on_settled: OnSettled[RolloutReport] = ignore_unfinished
+    """A callback that gets the unfinished report, to show it while fixes are searched for."""
+
+
+@with_work_limit
+def simulate_upgrade(
+    snapshot: Snapshot,
+    steps: Sequence[Rollable],
+    setup: Setup,
+    options: UpgradeOptions | None = None,
+    control_plane: ControlPlane | None = None,
+) -> RolloutReport:
+    """Simulate the rollout of one workload, and search for fixes if it gets stuck.
+
+    `steps` are successive versions of the workload. Each is applied once nothing changes in the
+    simulated cluster any more. Pass the `control_plane` of an earlier simulation to reuse its
+    caches. Raises KschedxError if the workload is not in the snapshot.
+    """
+    options = options or UpgradeOptions()
+
+    def assess_in(cluster: Snapshot) -> ChangeResult:
+        plane = control_plane or control_plane_of(setup, cluster)
+        _require_workload(plane.initial_state(cluster).store.workloads, steps[0], options.also)
+        rollout = Rollout(
+            plane,
+            cluster,
+            steps,
+            options.timing,
+            never_ready=options.never_ready,
+            recovery=Recovery.FULL,
+            also=options.also,
+            deletes_old_pods=True,
+        )
+        return assess(rollout, replace(options, lists_obstacles=True))
+
+    # `assess_with_pod_metrics` may request the pods' resource usage from the live cluster. A caller
+    # that passes a control plane simulates many rollouts, which must not each send such requests.
+    result = (
+        assess_in(snapshot)
+        if control_plane
+        else assess_with_pod_metrics(assess_in, snapshot, setup)
+    )
+    report = rollout_report(result, setup, options)
+    if not options.fixes:
+        return report
+    # If the rollout may stop, the search for fixes can add rows, so only the verdict is final.
+    may_add_rows = report.outcome.finding or report.outcome is RolloutOutcome.HELD
+    options.on_settled(report, Settled.VERDICT if may_add_rows else Settled.ROWS)
+    fixes = search_change_fixes(result, wants_all=options.all_fixes)
+    fixes = fixes.with_diffs_of(manifests_in(options.writes))
+    return rollout_with_fixes(report, result, fixes, options)
+
+
+def rollout_report(result: ChangeResult, setup: Setup, options: UpgradeOptions) -> RolloutReport:
+    """Return the report on the worst simulated run of the rollout in `result`, without fixes."""
+    rollout = RolloutResult(result)
+    analysis = rollout.analysis
+    worst = rollout.worst
+    simulated = analysis.worst
+    stuck = analysis.stuck
+    old_workload = analysis.stored
+    snapshot = simulated.rollout.snapshot
+    scheduler = analysis.scheduler
+    return RolloutReport(
+        assessment=result.assessment,
+        prediction=analysis.prediction(result.effects),
+        cause=rollout.cause,
+        symptom=rollout.summary.symptom,
+        rows=card_rows_with_grace_periods(result, *shared_rows(options, snapshot, setup)),
+        outlook=answer_outlook(result) if options.with_outlook else "",
+        ends_well=result.is_ok_but_for_doubts,
+        effects=rollout.effects,
+        under_way=analysis.is_under_way,
+        needs_recovery=rollout.needs_recovery,
+        waits_outside=rollout.waits_outside,
+        key_events=DeadlockCause(simulated, worst, stuck.new_pod).key_events(),
+        workload=ObjectName.of(simulated.item),
+        change=differences(old_workload, simulated.item) if old_workload else ("new",),
+        replicas=simulated.wanted,
+        strategy=simulated.item.strategy_summary,
+        controller_basis=simulated.controller.basis,
+        written_from_source=simulated.controller.untested_features,
+        scheduler=scheduler.name,
+        version_assumed=setup.version_assumed and scheduler is setup.scheduler,
+        outcome=rollout.outcome,
+        worst=worst,
+        best=describe(analysis.best) if analysis.differs_between_runs else None,
+        search=result.search,
+        new_pod=stuck.new_pod,
+        new_pods=analysis.arrivals,
+        long_grace=any(assumption_on_grace_period(simulated)),
+        assumptions=tuple(_describe_assumptions(analysis, setup, options)),
+    )
+
+
+def rollout_with_fixes(
+    report: RolloutReport, result: ChangeResult, fixes: ChangeFixes, options: UpgradeOptions
+) -> RolloutReport:
+    """Return a copy of the report that has the fixes, and the course of the rollout with each.
+
+    If the rollout may get stuck and there is no fix, the report suggests a kubectl command with
+    which the user can investigate.
+    """
+    analysis = result.rollouts[0]
+    stuck = analysis.stuck
+    # This run stands in for the fixes that have no simulation of their own. `waits_outside` means
+    # that the rollout waits for something that is not simulated.
+    default_run = describe(analysis.after_wait) if report.waits_outside else stuck.run
+    runs = tuple(fixes.runs.get(fix.edits, default_run) for fix in fixes.items)
+    report = replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected, with_fixes=runs)
+    if fixes.later_obstacle:
+        report = replace(report, rows=in_label_order((*report.rows, fixes.later_obstacle)))
+    may_get_stuck = report.outcome.finding
+    if not may_get_stuck:
+        return report
+
+    ends_with_unscheduled_pod = not all(pod.node for pod in stuck.worst.not_ready)
+    current_pods = pods_of(stuck.cluster.snapshot, analysis.stored or stuck.item)
+    already_pending: list[str] = []
+    if ends_with_unscheduled_pod:
+        already_pending = [pod.key for pod in current_pods if pod.key in stuck.cluster.waiting]
+
+    get_arguments = ("pods", "-n", report.workload.namespace, "-o", "wide")
+    check = checks.get(
+        *get_arguments, look_for="the nodes of the old pods, and any that is not Ready"
+    )
+    uses_main_scheduler = analysis.scheduler is stuck.worst.world.scheduler
+    can_compare_policies = uses_main_scheduler and not report.needs_recovery
+    compares_policies = options.policies and options.all_fixes and can_compare_policies
+    return replace(
+        report,
+        searched=True,
+        check=fixes.with_check_if_empty(check).check,
+        already_pending=min(already_pending, default=""),
+        avoid=fixes.avoid,
+        failed_edits=fixes.failed,
+        policies=compare_policies(stuck, report.outcome) if compares_policies else (),
+    )
+
+
+def shared_rows(options: UpgradeOptions, snapshot: Snapshot, setup: Setup) -> tuple[Row, ...]:
+    """Return the rows that apply to every rollout: doubts about the input, and `options.rows`."""
+    return (*setup.doubt_rows(snapshot), *options.rows)
+
+
+def _describe_assumptions(
+    analysis: RolloutAnalysis, setup: Setup, options: UpgradeOptions
+) -> Iterator[str]:
+    """Yield a sentence for each assumption that the simulation has made."""
+    simulated = analysis.worst
+    yield describe_timing(options.timing)
+    if simulated.world.autoscaling is not None:
+        node_start = format_duration(setup.autoscaler.node_start_seconds)
+        yield f"the autoscaler's new nodes are ready after {node_start}"
+    yield NO_NEW_PODS if analysis.arrivals is None else analysis.arrivals.message
+    yield from dict.fromkeys((*general_assumptions(simulated), *analysis.assumptions))
+    yield from describe_additions([analysis.admitted_pod], assumed=False)
+    yield from assumption_on_webhooks(analysis.admitted_pod, simulated.rollout.snapshot)
+    yield from (row.text for row in options.rows)
+    yield from options.assumptions
+
+
+def _require_workload(
+    stored: Mapping[Owner, Workload], item: Rollable, created: Sequence[Object]
+) -> None:
+    """Raise KschedxError unless `item` is in the cluster, or among the `created` workloads."""
+    if as_rollable(stored.get(Owner.of(item))) is None and item not in created:
+        raise KschedxError(
+            "no-such-workload",
+            f"no {item.kind_name} {item.namespace}/{item.name}",
+            hint="--to changes an existing workload; --with adds one",
+        )
+
+
+def describe_timing(timing: Timing) -> str:
+    """Return a sentence that says how long pods are assumed to take to stop and become Ready."""
+    stop = "their grace period"
+    if timing.stop_seconds is not None:
+        stop = f"{float(timing.stop_seconds):.12g}s"
+    return (
+        f"deleted pods stop after {stop} and are removed {float(timing.gone_seconds):.12g}s later; "
+        f"new pods are Ready {float(timing.start_seconds):.12g}s after they get a node"
+    )

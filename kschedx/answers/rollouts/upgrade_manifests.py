@@ -1,0 +1,420 @@
+"""Answers `kschedx simulate-upgrade --to FILE`: do the rollouts that the manifests start complete?
+
+An `ApplyPlan` lists the writes and deletions with which a tool would apply the manifests, and has a
+`Target` for each of their workloads. Often the input does not show whether the apply removes a
+field or an object that the manifests leave out. Both possibilities are then simulated, and a
+rollout that gets stuck in only one of them is reported as "not checked". `shown` is the name by
+which the answer calls an object. A target's `before` is the workload in the cluster, or None if it
+is new, and its `rollable` is None for a kind without rollouts.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+
+from kschedx.advice.fix import Fix
+from kschedx.advice.remedies.corrections.refused_fields import refusals_with_fixes
+from kschedx.advice.remedies.manifest_steps import step_against_replicas_reset
+from kschedx.advice.searches.refusal_message import refusal_message
+from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.answers.rollouts.upgrade import UpgradeOptions, simulate_upgrade
+from kschedx.answers.rollouts.upgrade_list import report_not_simulated, simulate_together
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import as_sentence, join_names
+from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange, UncheckedInput
+from kschedx.changes.deploy.manifests.planning import plan_apply
+from kschedx.changes.deploy.manifests.removals import find_unknown_removals
+from kschedx.changes.deploy.manifests.simulated import apply_non_workloads
+from kschedx.changes.deploy.target import NEW, Target
+from kschedx.changes.detection.refusals.fields import (
+    apply_conflict_origin,
+    invalid_fields,
+)
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.risk import Doubt, Verdict
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import runs_to_completion
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.snapshot.kinds import ROLLABLE_KINDS
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.simulation import is_warning
+from kschedx.output.reports.upgrade import (
+    RolloutList,
+    RolloutReport,
+    RolloutSummary,
+    doubts_on_unchecked_objects,
+)
+from kschedx.rows.row import Label, Row, in_label_order
+
+Answer = RolloutReport | RolloutList
+_ONE_OFF_ASSUMPTION = "Jobs, hooks and bare pods are not simulated; kschedx check does that"
+
+
+class SelectedWorkload(Record):
+    """The workload that the user asks about, and an optional further change to it."""
+
+    stored: Rollable | None = None
+    """The selected workload, as it is stored in the snapshot.
+
+    None selects all workloads that the manifests change.
+    """
+    edit: Callable[[Rollable], Rollable] | None = None
+    """A function that changes the selected workload further, after its manifest is applied."""
+
+
+def simulate_manifests(
+    snapshot: Snapshot,
+    setup: Setup,
+    change: ManifestChange,
+    selection: SelectedWorkload,
+    options: UpgradeOptions,
+) -> Answer:
+    """Simulate the rollouts that applying the manifests would start.
+
+    Return a full report for one workload, or a list for several. Raises KschedxError if the
+    manifests lack the selected workload, or if the API server would reject it.
+    """
+    # `plan` assumes that the cluster keeps whatever may or may not be removed. If there is anything
+    # of the sort, `unknown_removals.removing` is the plan in which it is removed.
+    plan = plan_apply(change, snapshot, setup.server)
+    unknown_removals = find_unknown_removals(plan, change)
+    possible_plans = (plan,) if unknown_removals is None else (plan, unknown_removals.removing)
+    for unrendered in UncheckedInput.of(change).unrendered_base:
+        problem = f"--base: {unrendered.tool} {unrendered.folder} must be rendered first"
+        raise KschedxError("template-not-rendered", problem, hint=unrendered.advice_for_base)
+
+    unsimulated = _find_unsimulated_objects(plan)
+    if unsimulated and not any(target.before and target.rollable for target in plan.targets):
+        return report_not_simulated(
+            setup, unsimulated, "; ".join(dict.fromkeys(unsimulated.values()))
+        )
+
+    refusals_by_plan = [
+        list(_describe_refusals(variant, selection, setup)) for variant in possible_plans
+    ]
+    first_refusal = next((messages[0] for messages in refusals_by_plan if messages), "")
+    if all(refusals_by_plan):  # If only one plan is refused, that becomes a doubt below.
+        raise KschedxError("immutable-field", first_refusal)
+
+    chosen = _choose_workloads(possible_plans, change, selection)
+    answer = _simulate_plan(plan, chosen, selection, setup, options)
+    doubts = _find_doubts_about_completion(plan, answer)
+    if unknown_removals is not None:
+        quick_options = replace(options, fixes=False, undo=False)
+        answer_if_removed = _simulate_plan(
+            unknown_removals.removing, chosen, selection, setup, quick_options
+        )
+        for name, reason in _find_uncertain_rollouts(answer, answer_if_removed, first_refusal):
+            doubts[name] = reason.with_rows(*unknown_removals.rows)
+
+    custom_resources = (
+        ObjectName(resource.kind, resource.namespace, resource.name)
+        for resource in UncheckedInput.of(change).custom_resources
+    )
+    not_checked = (*_one_off_objects(plan), *custom_resources, *unsimulated)
+    answer = replace(_mark_not_checked(answer, doubts), not_checked=not_checked)
+    if isinstance(answer, RolloutReport):
+        return _with_doubts(answer, doubts_on_unchecked_objects(not_checked))
+    return answer
+
+
+def _find_unsimulated_objects(plan: ApplyPlan) -> dict[ObjectName, str]:
+    """Return the custom resources and workloads that cannot be simulated, each with the reason."""
+    reasons = {
+        resource.shown: resource.why_unchecked
+        for resource in plan.resource_changes
+        if resource.why_unchecked
+    }
+    for resource in plan.resource_changes:
+        if resource.stages:  # The resource runs once, like an Argo Workflow.
+            reasons[resource.shown] = "a run has no rollout"
+    for target in plan.targets:
+        if target.unread_controller:
+            reasons[target.shown_name] = target.why_not_simulated
+    return reasons
+
+
+def _find_doubts_about_completion(plan: ApplyPlan, answer: Answer) -> dict[ObjectName, Summary]:
+    """Return the workloads whose rollouts succeed in the simulation but may fail in reality.
+
+    The value for each workload is the reason: a conflict between field managers, or fields whose
+    effect kschedx does not know.
+    """
+    succeeding = {
+        name for name, outcome in _outcome_by_workload(answer).items() if not outcome.may_not_finish
+    }
+    doubts: dict[ObjectName, Summary] = {}
+    for target in plan.targets:
+        if target.conflicts and target.shown_name in succeeding:
+            why = (
+                f"{target.conflicts} needs --force-conflicts: {apply_conflict_origin(target).label}"
+            )
+            doubts[target.shown_name] = Summary(
+                "the upgrade may fail with a conflict", (Row(Label.WHY, why),)
+            )
+    for name, why in plan.unknown_fields:
+        if name in succeeding:
+            doubts[name] = Summary("the manifest has unknown fields", (Row(Label.WHY, why),))
+    return doubts
+
+
+def _with_doubts(report: RolloutReport, doubts: Sequence[Doubt]) -> RolloutReport:
+    """Return the report with the doubts added to its assessment and to its rows."""
+    assessment = Assessment.across([report.assessment, Assessment.of((), doubts)])
+    doubt_rows = (row for row in assessment.rows() if doubts and row.label is Label.UNSURE)
+    return replace(report, assessment=assessment, rows=in_label_order((*report.rows, *doubt_rows)))
+
+
+def _make_uncertain(assessment: Assessment, why: Summary) -> Assessment:
+    """Return the assessment with the doubt `why` added, and without a claim of being stuck."""
+    is_stuck = assessment.verdict is Verdict.STUCK
+    return Assessment.of(() if is_stuck else assessment.risks, (why.as_doubt, *assessment.doubts))
+
+
+def _one_off_objects(plan: ApplyPlan) -> list[ObjectName]:
+    """Return the objects that run only once when the manifests are applied.
+
+    These are hooks (such as Helm hooks), new Jobs and new pods without a controller.
+    """
+    names = [ObjectName.of(hook.item) for hook in plan.manifests.hooks]
+    for target in plan.targets:
+        is_created = target.change == NEW and target.shown_name == ObjectName.of(target.item)
+        if is_created and runs_to_completion(target.item):
+            names.append(target.shown_name)
+    return list(dict.fromkeys(names))
+
+
+def _changed_workloads(plan: ApplyPlan) -> list[Target]:
+    """Return the workloads that the manifests create or change, in manifest order.
+
+    Kinds without rollouts, such as Jobs, are left out.
+    """
+    return [
+        target
+        for target in plan.targets
+        if target.rollable is not None and target.item is not target.before
+    ]
+
+
+def _choose_workloads(
+    possible_plans: Sequence[ApplyPlan], change: ManifestChange, selection: SelectedWorkload
+) -> list[Owner]:
+    """Return the workloads to report on: the selected one, or else those the manifests change.
+
+    The first of `possible_plans` removes the least, and the last removes the most. Raises
+    KschedxError if there is nothing to simulate, or if an edit could apply to several workloads.
+    """
+    targets = possible_plans[0].targets
+    with_rollouts = [target for target in targets if target.rollable is not None]
+    if selection.stored is not None:
+        owner = Owner.of(selection.stored)
+        if owner not in {target.owner for target in with_rollouts}:
+            names = join_names([str(target.shown_name) for target in targets])
+            name = f"{owner.kind.lower()}/{owner.namespace}/{owner.name}"
+            raise KschedxError("no-such-workload", f"--to has no {name}", hint=names or None)
+        return [owner]
+
+    existing = [target.owner for target in with_rollouts if target.before or target.replaces]
+    is_upgrade = existing or change.base or possible_plans[-1].pruned
+    if not with_rollouts or not is_upgrade:
+        raise _error_for_nothing_to_upgrade(change, has_rollouts=bool(with_rollouts))
+
+    changed_or_new: list[Owner] = []
+    for plan in possible_plans:
+        changed_or_new += (target.owner for target in _changed_workloads(plan))
+    changed_or_new = list(dict.fromkeys(changed_or_new))
+    upgraded = [owner for owner in changed_or_new if owner in existing] or existing
+    # Without --base, a single upgraded workload gets a full report, even beside new workloads.
+    has_single_subject = change.base is None and len(upgraded) == 1
+    chosen = upgraded if has_single_subject else (changed_or_new or existing)
+    if len(chosen) > 1 and selection.edit is not None:
+        raise UsageError(
+            "which-workload",
+            f"--to changes {len(chosen)} workloads: {join_names(list(map(str, chosen)))}",
+            hint="name the one that the other options change: kschedx simulate-upgrade KIND/NAME",
+        )
+    return chosen
+
+
+def _error_for_nothing_to_upgrade(change: ManifestChange, *, has_rollouts: bool) -> KschedxError:
+    """Return the error for manifests that have no workloads with rollouts, or only new ones."""
+    custom_resources = UncheckedInput.of(change).custom_resources
+    names = [f"{resource.kind.lower()}/{resource.name}" for resource in custom_resources]
+    if names and not has_rollouts:
+        return KschedxError(
+            "no-such-workload",
+            f"--to: kschedx does not know the fields of {join_names(names)}",
+            hint=(
+                "if it has pods, name the change: "
+                f"kschedx simulate-upgrade {names[0]} --requests cpu=2"
+            ),
+        )
+    return KschedxError(
+        "no-such-workload",
+        f"--to: the cluster contains no {ROLLABLE_KINDS} of this manifest",
+        hint="kschedx check FILE checks new workloads",
+    )
+
+
+def _describe_refusals(plan: ApplyPlan, selection: SelectedWorkload, setup: Setup) -> Iterator[str]:
+    """Yield a message for each field that the API server would reject.
+
+    If a workload is selected, the fields of other objects are left out.
+    """
+    selected_name = None if selection.stored is None else ObjectName.of(selection.stored)
+    is_refused = any(target.refused for target in plan.targets)
+    control_plane = control_plane_of(setup, plan.before) if is_refused else None
+    invalid_without_fix = ((name, refused, None) for name, refused in invalid_fields(plan))
+    for name, refused, fix in (*refusals_with_fixes(plan, control_plane), *invalid_without_fix):
+        if selected_name in (None, name):
+            yield f"{name}: {refusal_message(refused, fix)}"
+
+
+def _simulate_plan(
+    plan: ApplyPlan,
+    chosen: Sequence[Owner],
+    selection: SelectedWorkload,
+    setup: Setup,
+    options: UpgradeOptions,
+) -> Answer:
+    """Simulate the rollouts of all workloads that the plan changes, and report on the `chosen`."""
+    cluster = apply_non_workloads(plan, setup.server)
+    applied_owners = {target.owner for target in _changed_workloads(plan)}.union(chosen)
+    applied: dict[Owner, Rollable] = {}
+    for target in plan.targets:
+        if target.owner in applied_owners and (workload := target.rollable) is not None:
+            applied[target.owner] = workload
+    reported = [applied[owner] for owner in chosen]
+    if selection.edit is not None:
+        reported = [selection.edit(reported[0])]
+        applied[chosen[0]] = reported[0]
+
+    # A dip is the lower number of replicas that an apply leaves, until an autoscaler raises it.
+    dips: dict[Owner, int] = {}
+    for target in plan.targets:
+        dip = target.dip
+        if dip is not None and target.owner in applied and dip < applied[target.owner].replicas:
+            dips[target.owner] = dip
+    options = replace(
+        options,
+        also=tuple(applied.values()),
+        before=plan.before,
+        writes=plan.writes,
+        autoscaled=[target for target in plan.targets if target.scaling],
+        dips=dips,
+        rows=(
+            *_scaling_rows(plan, reported),
+            *(Row(Label.NOTE, note) for note in plan.notes()),
+            *(Row(Label.UNSURE, limit) for limit in plan.notes_on_limits()),
+        ),
+        assumptions=(_ONE_OFF_ASSUMPTION,) if _one_off_objects(plan) else (),
+    )
+    if len(reported) == 1:
+        return simulate_upgrade(cluster, reported, setup, options)
+    return simulate_together(cluster, reported, setup, options)
+
+
+def _scaling_rows(plan: ApplyPlan, simulated: Sequence[Rollable]) -> Iterator[Row]:
+    """Yield the lines of the answer on workloads whose replicas an autoscaler manages.
+
+    They say if the apply takes replicas away, and how to prevent that. They also say if the
+    simulation uses the autoscaler's number of replicas, and not that of the manifest.
+    """
+    simulated_replicas = {Owner.of(item): item.replicas for item in simulated}
+    for target in plan.targets:
+        if (scaling := target.scaling) is None:
+            continue
+        if scaling.drops:  # The apply takes replicas away.
+            yield Row(Label.AUTOSCALER, scaling.clause_after_drop)
+        if scaling.drops and scaling.cause:
+            yield Row(Label.WHY, scaling.cause)
+        if scaling.drops and scaling.reset:
+            step = step_against_replicas_reset(scaling.reset)
+            yield Row(Label.FIX, Fix.of_manual_step(step).action_as_clause)
+            yield from (Row(Label.FIX, row.text) for row in step.notes)
+        uses_autoscaled_replicas = simulated_replicas.get(target.owner) == scaling.final
+        if uses_autoscaled_replicas and scaling.final != scaling.applied:
+            yield Row(
+                Label.NOTE,
+                scaling.describe_tested_replicas(str(target.shown_name)),
+                is_detail=scaling.drops,
+            )
+
+
+def _outcome_by_workload(answer: Answer) -> dict[ObjectName, RolloutOutcome]:
+    rollouts = answer.rollouts if isinstance(answer, RolloutList) else (answer,)
+    return {rollout.workload: rollout.outcome for rollout in rollouts}
+
+
+def _find_uncertain_rollouts(
+    keeping: Answer, removing: Answer, refused: str
+) -> Iterator[tuple[ObjectName, Summary]]:
+    """Yield (workload, reason) for each workload whose rollout result is uncertain.
+
+    If the manifests omit a field or an object that is in the cluster, applying them may keep it or
+    remove it. `keeping` and `removing` are the simulation results for these two cases. `refused` is
+    the reason why the API server may reject the apply; it is empty if there is none.
+    """
+    outcomes_if_removed = _outcome_by_workload(removing)
+    for name, outcome in _outcome_by_workload(keeping).items():
+        if refused:
+            yield name, Summary("the API server may refuse it", (Row(Label.WHY, refused),))
+        elif outcome.may_not_finish != outcomes_if_removed[name].may_not_finish:
+            verb = "keeps" if outcome.may_not_finish else "drops"
+            cause = f"it may get stuck if the cluster {verb} what the manifests leave out"
+            yield name, Summary(cause)
+
+
+def _mark_not_checked(answer: Answer, reasons: Mapping[ObjectName, Summary]) -> Answer:
+    """Return the answer with the outcome "not checked" for each workload in `reasons`."""
+    if isinstance(answer, RolloutList):
+        return _mark_list_not_checked(answer, reasons)
+    why = reasons.get(answer.workload)
+    if why is None:
+        return answer
+    assessment = _make_uncertain(answer.assessment, why)
+    warnings = (row for row in answer.rows if is_warning(row))
+    return replace(
+        answer,
+        outcome=RolloutOutcome.NOT_CHECKED,
+        worst=replace(
+            answer.worst, outcome=RolloutOutcome.NOT_CHECKED, reason=_format_as_paragraph(why)
+        ),
+        cause=why.cause,
+        symptom="",
+        assessment=assessment,
+        rows=in_label_order((*assessment.rows(), *warnings)),
+        outlook="",
+        key_events=(),
+    )
+
+
+def _mark_list_not_checked(
+    answer: RolloutList, reasons: Mapping[ObjectName, Summary]
+) -> RolloutList:
+    rollouts = []
+    for rollout in answer.rollouts:
+        why = reasons.get(rollout.workload)
+        if why is None:
+            rollouts.append(rollout)
+            continue
+        rollouts.append(
+            RolloutSummary(
+                rollout.workload,
+                RolloutOutcome.NOT_CHECKED,
+                proved=False,
+                reason=_format_as_paragraph(why),
+                cause=why.cause,
+                assessment=_make_uncertain(rollout.assessment, why),
+            )
+        )
+    reason_rows = (row for reason in reasons.values() for row in reason.rows)
+    rows = in_label_order((*reason_rows, *answer.rows))
+    return replace(answer, rollouts=tuple(rollouts), rows=rows)
+
+
+def _format_as_paragraph(why: Summary) -> str:
+    """Return the cause and the rows of a reason as one paragraph."""
+    return " ".join((f"{why.cause}.", *(as_sentence(row.text) for row in why.rows)))

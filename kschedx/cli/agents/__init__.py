@@ -1,0 +1,1 @@
+"""The server and the tools that `kschedx mcp` offers to AI agents."""

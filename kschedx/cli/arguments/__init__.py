@@ -1,0 +1,1 @@
+"""The options that commands share, kubectl's spellings of them, and shell completion."""

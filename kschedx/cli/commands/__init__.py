@@ -1,0 +1,1 @@
+"""One module for each command: it parses the options, gets the answer and prints it."""

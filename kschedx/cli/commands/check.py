@@ -1,0 +1,470 @@
+"""The command `kschedx check`, which reports what would go wrong if manifests were applied.
+
+This module declares the options, validates them and prints the report. `CheckRun` reads the input
+and does the work. Each reported problem is a *finding*, and a *baseline* is a file of findings that
+the user has accepted. Most imports are inside functions, so that `--help` and shell completion
+start quickly.
+"""
+
+import enum
+import functools
+import json
+import shlex
+import sys
+from collections.abc import Sequence
+from contextlib import redirect_stdout
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Final
+
+import typer
+
+from kschedx import __version__
+from kschedx.base.errors import EXIT_FINDING, KschedxError, UsageError
+from kschedx.base.words import format_count, printable
+from kschedx.cli.arguments.command_line import options_for_other_input
+from kschedx.cli.arguments.completion import complete_file
+from kschedx.cli.arguments.habits import hint_for_check_error, no_manifests_error
+from kschedx.cli.arguments.options import (
+    ACCEPT_HELP,
+    PRUNE_HELP,
+    AutoscalerOptions,
+    Details,
+    Display,
+    PageFormat,
+    RenderingOptions,
+    ServerQueryOptions,
+    Sources,
+    cluster_option,
+    namespace_option,
+    output_option,
+    with_option_groups,
+)
+from kschedx.cli.printing.simulation_output import write_exit_code_remarks
+from kschedx.cli.printing.writing import what_if_of, write_report
+from kschedx.cli.sources.live_cluster import add_cluster_options
+from kschedx.cli.sources.reading import refuse_stdin_twice
+
+if TYPE_CHECKING:
+    from kschedx.findings.findings import Finding
+    from kschedx.findings.settings import CheckSettings
+    from kschedx.output.reports.assumed_cluster import AssumedCluster
+    from kschedx.output.reports.check import CheckReport
+
+_DEFAULT_NODE_COUNT: Final = 3
+"""The default number of nodes in the cluster that --no-cluster assumes."""
+_INPUT_SPECIFIC_OPTIONS: Final = (
+    "--base",
+    "--write-baseline",
+    "--stdin-filename",
+    "--output",
+    "-o",
+    "--base-ref",
+    "--values",
+    "--set",
+    "--release",
+    "--destination",
+    "--local-source",
+    "--exclude",
+)
+"""The options that are left out when the report suggests a check of other manifests.
+
+It does so for a Helm chart that must be rendered first, for example.
+"""
+_finding_option = functools.partial(typer.Option, rich_help_panel="Finding options")
+
+
+class CheckFormat(enum.StrEnum):
+    """The output formats of `kschedx check`."""
+
+    TEXT = "text"
+    JSON = "json"
+    YAML = "yaml"
+    SARIF = "sarif"
+    JUNIT = "junit"
+    GITHUB = "github"
+    MARKDOWN = "markdown"
+    HTML = "html"
+
+
+class FailOnOption(enum.StrEnum):
+    """The values of --fail-on."""
+
+    ERROR = "error"
+    HARM = "harm"
+    UNSAFE = "unsafe"
+    RISK = "risk"
+    WARNING = "warning"
+    NOT_CHECKED = "not-checked"
+    NEVER = "never"
+
+
+@with_option_groups
+def check(
+    manifests: Annotated[
+        list[str] | None,
+        typer.Argument(
+            metavar="MANIFEST",
+            help="Files or folders to check, or - for standard input. Kustomizations, charts and "
+            "the objects of Flux and Argo CD in them are rendered.",
+            autocompletion=complete_file,
+            show_default=False,
+        ),
+    ] = None,
+    *,
+    base: Annotated[
+        list[str] | None,
+        _finding_option(
+            "--base",
+            metavar="PATH",
+            help="The manifests that were applied last: remove what only they have, "
+            "and report only what the change makes worse. Repeatable.",
+        ),
+    ] = None,
+    prune: Annotated[
+        bool | None, _finding_option("--prune/--no-prune", help=PRUNE_HELP, show_default=False)
+    ] = None,
+    server_side: Annotated[
+        bool | None,
+        _finding_option(
+            "--server-side/--client-side",
+            help="How the manifests will be applied. Default: as the cluster's objects were.",
+            show_default=False,
+        ),
+    ] = None,
+    baseline: Annotated[
+        str | None,
+        _finding_option(
+            "--baseline", metavar="FILE", help="Ignore the accepted findings in this file."
+        ),
+    ] = None,
+    write_baseline: Annotated[
+        str | None,
+        _finding_option(
+            "--write-baseline",
+            metavar="FILE",
+            help="Accept all current findings and save them to this file.",
+        ),
+    ] = None,
+    severity: Annotated[
+        list[str] | None,
+        _finding_option(
+            "--severity",
+            metavar="RULE=LEVEL",
+            help="Set the severity of a rule to error, warning or note. Repeatable.",
+        ),
+    ] = None,
+    disable: Annotated[
+        list[str] | None,
+        _finding_option("--disable", metavar="RULE", help="Disable a rule. Repeatable."),
+    ] = None,
+    fail_on: Annotated[
+        list[FailOnOption] | None,
+        _finding_option(
+            "--fail-on",
+            metavar=f"<{'|'.join(FailOnOption)}>",
+            help="Exit with code 1 if a finding has at least this severity. not-checked is the "
+            "lowest: pods that could not be checked fail too. harm: also if another workload "
+            "loses Ready pods for good. unsafe: also for the verdicts Stuck and Unsafe. risk: for "
+            "any verdict but OK. Repeatable. Default: error.",
+            show_default=False,
+        ),
+    ] = None,
+    accept: Annotated[
+        list[str] | None, _finding_option("--accept", metavar="CODE", help=ACCEPT_HELP)
+    ] = None,
+    node_loss: Annotated[
+        bool,
+        _finding_option(
+            "--node-loss", help="Also check whether the pods still fit if any one node fails."
+        ),
+    ] = False,
+    config: Annotated[
+        str | None,
+        _finding_option(
+            "--config",
+            metavar="FILE",
+            help="The settings file. Default: .kschedx.yaml, if it exists.",
+        ),
+    ] = None,
+    no_config: Annotated[
+        bool,
+        _finding_option(
+            "--no-config",
+            help="Ignore .kschedx.yaml, for example because a pull request may have changed it.",
+        ),
+    ] = False,
+    allow_empty: Annotated[
+        bool,
+        _finding_option(
+            "--allow-empty", help="Accept manifests without workloads instead of failing."
+        ),
+    ] = False,
+    skip_other_files: Annotated[
+        bool,
+        _finding_option(
+            "--skip-other-files",
+            help="Skip files that are not plain manifests, such as values, templates and patches, "
+            "instead of failing.",
+        ),
+    ] = False,
+    exclude: Annotated[
+        list[str] | None,
+        _finding_option(
+            "--exclude",
+            metavar="PATH",
+            help="Leave out a file or folder, or those that match a pattern such as '**/test'. "
+            "Repeatable.",
+            autocompletion=complete_file,
+        ),
+    ] = None,
+    no_cluster: Annotated[
+        bool,
+        cluster_option(
+            "--no-cluster",
+            help="Read no cluster: assume one with room and with all that the manifests ask for, "
+            "and report what fails even there.",
+        ),
+    ] = False,
+    nodes: Annotated[
+        int | None,
+        cluster_option(
+            "--nodes",
+            metavar="N",
+            min=1,
+            max=1000,
+            help="With --no-cluster: the number of nodes, up to 1000. "
+            f"Default: {_DEFAULT_NODE_COUNT}.",
+            show_default=False,
+        ),
+    ] = None,
+    rendering: RenderingOptions,
+    sources: Sources,
+    asking: ServerQueryOptions,
+    autoscaler: AutoscalerOptions,
+    namespace: Annotated[
+        str | None,
+        namespace_option(
+            help="The namespace for objects that do not state one. Default: "
+            "that of the context, or default.",
+        ),
+    ] = None,
+    output: Annotated[
+        CheckFormat, output_option("--output", "-o", help="Output format.")
+    ] = CheckFormat.TEXT,
+    stdin_filename: Annotated[
+        str | None,
+        output_option(
+            "--stdin-filename",
+            metavar="PATH",
+            help="The file that findings point to if the manifests come from standard input, such "
+            "as chart/Chart.yaml.",
+        ),
+    ] = None,
+    details: Details = False,
+    display: Display,
+) -> int:
+    """Check manifests before you apply them.
+
+    Simulates the change on a copy of the cluster and reports pods that would not be created or
+    scheduled, rollouts that would get stuck, evictions, and nodes that could no longer be drained.
+    Exits with code 1 if any finding is an error.
+
+    Examples:
+      kschedx check . --no-cluster
+      kschedx check prod/ --base-ref origin/main -f cluster.json
+      kschedx check . -f cluster.json --diff | git apply
+    """
+    paths = manifests or []
+    if not paths:
+        raise no_manifests_error(sources.filenames or ())
+    if no_cluster and (sources.filenames or sources.add_nodes):
+        option = "-f" if sources.filenames else "--add-nodes"
+        raise UsageError("options-contradict", f"{option} cannot be used with --no-cluster")
+    asking.refuse_together_with({"-f": sources.filenames, "--no-cluster": no_cluster})
+    if nodes is not None and not no_cluster:
+        raise UsageError("options-contradict", "--nodes can be used only with --no-cluster")
+    cluster_files = (*(sources.filenames or ()), *(sources.with_files or ()))
+    refuse_stdin_twice([*paths, *(base or ()), *cluster_files])
+    if base and rendering.base_ref is not None:
+        raise UsageError("options-contradict", "--base cannot be used with --base-ref")
+    if rendering.diff and write_baseline is not None:
+        raise UsageError("options-contradict", "--diff cannot be used with --write-baseline")
+    from kschedx.cli.commands.check_run import CheckRun
+
+    settings = _read_settings(config, ignored=no_config).with_options(
+        severity or (),
+        disable or (),
+        fail_on or (),
+        baseline,
+        node_loss=node_loss,
+    )
+    settings = settings.excluding(exclude or ()).accepting(accept or ())
+    repeated_options = options_for_other_input(paths, _INPUT_SPECIFIC_OPTIONS)
+    run = CheckRun(
+        paths,
+        sources,
+        display,
+        autoscaler,
+        settings,
+        # A new baseline must have all findings, including those that the old one accepts.
+        accepted=_read_baseline(settings.baseline) if write_baseline is None else [],
+        assumed_nodes=(nodes or _DEFAULT_NODE_COUNT) if no_cluster else 0,
+        guesses_nodes=no_cluster and nodes is None,
+        namespace=namespace,
+        base=base or (),
+        prune=prune,
+        server_side=server_side,
+        allow_empty=allow_empty,
+        skips_others=skip_other_files,
+        stdin_as=stdin_filename,
+        options=repeated_options,
+        asking=asking,
+    )
+    try:
+        report, patch = run.answer(rendering)
+    except KschedxError as error:
+        error.hint = hint_for_check_error(error, base or (), sources.filenames or ())
+        raise
+    if write_baseline is not None:
+        report = _write_baseline(report, write_baseline)
+    report = _add_options_to_commands(report, repeated_options)
+    report = add_cluster_options(report, sources)
+    # With --diff, stdout must have only the patch, so that it can be piped to `git apply`.
+    with redirect_stdout(sys.stderr if rendering.diff else sys.stdout):
+        what_if = what_if_of(run.snapshot)
+        if (text := _render_for_ci(report, output, run.source, what_if)) is not None:
+            sys.stdout.write(text)
+        else:
+            from kschedx.output.render.text.check import render_check
+
+            write_report(
+                report,
+                functools.partial(render_check, verbose=display.verbose),
+                PageFormat(output.value),
+                display,
+                details=details,
+                snapshot=run.snapshot,
+                source=run.source,
+                what_if=what_if,
+            )
+    if patch is not None:
+        sys.stderr.writelines(f"note: {printable(note)}\n" for note in patch.notes)
+        sys.stdout.flush()
+        sys.stdout.buffer.write(patch.text.encode())
+    write_exit_code_remarks(report.accept_remarks)
+    return EXIT_FINDING if report.failed else 0
+
+
+def _add_options_to_commands(report: "CheckReport", options: Sequence[str]) -> "CheckReport":
+    """Append the user's options to each suggested command that renders and checks manifests."""
+    from kschedx.base.record import replace
+
+    if not options:
+        return report
+    findings = []
+    for finding in report.findings:
+        if finding.command:
+            findings.append(replace(finding, command=finding.command.with_arguments(*options)))
+        else:
+            findings.append(finding)
+    return replace(report, findings=tuple(findings))
+
+
+def _read_settings(path: str | None, *, ignored: bool) -> "CheckSettings":
+    """Read the settings file. `path` is the value of --config, and `ignored` is --no-config.
+
+    Return the default settings if there is no file to read.
+    """
+    from kschedx.base.record import replace
+    from kschedx.findings.settings import FILE, CheckSettings, settings_from
+    from kschedx.input.files.settings_file import read_value
+
+    if ignored and path is not None:
+        raise UsageError("options-contradict", "--no-config cannot be used with --config")
+    if path is None:
+        if ignored or not Path(FILE).is_file():
+            return CheckSettings()
+        path = FILE
+    settings = settings_from(read_value(path), path)
+    if settings.baseline is None:
+        return settings
+    # A path in the settings file is relative to that file.
+    return replace(settings, baseline=str(Path(path).parent / settings.baseline))
+
+
+def _read_baseline(path: str | None) -> "list[Finding]":
+    from kschedx.findings import baseline
+    from kschedx.input.files.settings_file import read_value
+
+    if path is None:
+        return []
+    try:
+        return baseline.read(read_value(path), path)
+    except KschedxError as error:
+        if error.code == "no-such-file":
+            error.hint = f"--write-baseline {printable(shlex.quote(path))} creates it"
+        raise
+
+
+def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
+    """Save all findings to the baseline file.
+
+    Return the report with these findings marked as accepted.
+    """
+    from kschedx.base.record import replace
+    from kschedx.findings import baseline
+    from kschedx.input.files.save import write_snapshot_file
+
+    accepted = json.dumps(baseline.to_document(report.findings), indent=2) + "\n"
+    write_snapshot_file([accepted.encode()], Path(path))
+    findings = format_count(len(report.findings), "finding")
+    option = f"--baseline {printable(shlex.quote(path))}"
+    sys.stderr.write(f"note: saved {findings} as accepted; later checks need {option}\n")
+    return replace(report, findings=(), accepted=report.accepted + len(report.findings))
+
+
+def _with_repository_paths(report: "CheckReport") -> "CheckReport":
+    """Make the findings' paths relative to the root of their git repository, as GitHub expects."""
+    from kschedx.base.record import replace
+    from kschedx.input.files.sources import path_in_repository
+
+    def with_repository_path(finding: "Finding") -> "Finding":
+        place = finding.points_at
+        if place is None:
+            return finding
+        place = replace(place, file=path_in_repository(place.file))
+        # A finding points at the faulty field if it has one, and else at the whole object.
+        if finding.field:
+            return replace(finding, field=replace(finding.field, place=place))
+        return replace(finding, place=place)
+
+    return replace(report, findings=tuple(map(with_repository_path, report.findings)))
+
+
+def _render_for_ci(
+    report: "CheckReport", output: CheckFormat, source: str, what_if: "AssumedCluster | None"
+) -> str | None:
+    """Render the report for a CI server. Return None for the formats that all commands have."""
+    from kschedx.output.reports.printable import printable_report
+
+    what_if = what_if and printable_report(what_if)
+    match output:
+        case CheckFormat.SARIF:
+            from kschedx.output.render.sarif import render_sarif
+
+            return render_sarif(
+                printable_report(_with_repository_paths(report)), __version__, what_if
+            )
+        case CheckFormat.JUNIT:
+            from kschedx.output.render.junit import render_junit
+
+            return render_junit(printable_report(report), what_if)
+        case CheckFormat.GITHUB:
+            from kschedx.output.render.github import render_github
+
+            return render_github(printable_report(_with_repository_paths(report)), what_if)
+        case CheckFormat.MARKDOWN:
+            from kschedx.output.render.markdown import render_markdown
+
+            return render_markdown(printable_report(report), printable_report(source))
+    return None

@@ -1,0 +1,116 @@
+"""`kschedx preempt`, which shows whether a Pending pod could get a node by evicting others.
+
+This module has the options and writes the output. `kschedx.answers.preemption.preempt` computes the
+report.
+"""
+
+from typing import Annotated
+
+import typer
+
+from kschedx.base.errors import EXIT_FINDING, UsageError
+from kschedx.cli.arguments.command_line import repeatable_arguments
+from kschedx.cli.arguments.completion import complete_pod
+from kschedx.cli.arguments.options import (
+    Details,
+    Display,
+    FixNumber,
+    Namespace,
+    PageFormat,
+    PageOutput,
+    Sources,
+    with_option_groups,
+)
+from kschedx.cli.printing.answer_writer import AnswerWriter
+from kschedx.cli.printing.writing import write_fix
+from kschedx.cli.sources.live_cluster import add_cluster_options
+from kschedx.cli.sources.reading import EventsToRead, read_cluster_and_setup
+
+
+@with_option_groups
+def preempt(
+    pod: Annotated[
+        str | None,
+        typer.Argument(
+            metavar="[POD]",
+            help="A pod, as NAME or NAMESPACE/NAME, or a workload. "
+            "Without one, the Pending pod with the highest priority.",
+            autocompletion=complete_pod,
+            show_default=False,
+        ),
+    ] = None,
+    *,
+    exit_code: Annotated[
+        bool, typer.Option("--exit-code", help="Exit with code 1 if no node has room for the pod.")
+    ] = False,
+    priority_class: Annotated[
+        str | None,
+        typer.Option(
+            "--priority-class", metavar="NAME", help="Assume this PriorityClass for the pod."
+        ),
+    ] = None,
+    priority: Annotated[
+        int | None,
+        typer.Option("--priority", metavar="NUMBER", help="Assume this priority for the pod."),
+    ] = None,
+    no_fixes: Annotated[bool, typer.Option("--no-fixes", help="Do not search for fixes.")] = False,
+    all_fixes: Annotated[
+        bool, typer.Option("--all-fixes", help="Show more than the first 3 fixes.")
+    ] = False,
+    fix: FixNumber = None,
+    sources: Sources,
+    namespace: Namespace = None,
+    output: PageOutput = PageFormat.TEXT,
+    details: Details = False,
+    display: Display,
+) -> int:
+    """Show whether preemption can help a Pending pod.
+
+    Says how many waiting pods of its workload would get a node, which pods would be evicted for
+    them, whether those come back, and which disruption budgets break. If it cannot preempt, names
+    the lowest PriorityClass that helps, or says why none does. For a job that waits for Kueue, such
+    as job/train, it names the workloads that Kueue would evict. For a workload without a Pending
+    pod, it names those that it has preempted, and whom the rollout of another priority would evict.
+
+    Examples:
+      kschedx preempt prod/api-7
+      kschedx preempt api-7 -n prod -f cluster.json
+      kschedx preempt prod/api-7 --priority-class critical
+      kschedx preempt deploy/api -n prod --priority 2000
+    """
+    if fix is not None and output is PageFormat.HTML:
+        raise UsageError("options-contradict", "--fix cannot be used with -o html")
+    snapshot, setup = read_cluster_and_setup(
+        sources, display, namespace=namespace, events=EventsToRead.ASKED, preemptor=pod or ""
+    )
+    # These imports are slow, and --help and usage errors do not need them.
+    from kschedx.answers.preemption.preempt import PreemptQuestion
+    from kschedx.answers.preemption.preempt import preempt as build_report
+    from kschedx.base.record import replace
+    from kschedx.output.render.text.preempt import render_preempt
+    from kschedx.output.reports.cards.preempt import preempt_card
+
+    writer = AnswerWriter(snapshot, sources, display, output, details=details, source=setup.source)
+    question = PreemptQuestion(
+        pod or "",
+        namespace,
+        priority_class or "",
+        with_fixes=fix is not None or not no_fixes,
+        # A terminal gets the first lines of the answer while the search for fixes goes on.
+        on_settled=writer.on_settled(preempt_card, fix),
+        priority=priority,
+        all_fixes=all_fixes,
+    )
+    with writer.progress("replaying"):
+        report = build_report(snapshot, question, setup)
+        # The fix with this number may be one that only the longer search of --all-fixes finds.
+        if fix is not None and not all_fixes and report.fixes and fix > len(report.fixes.items):
+            report = build_report(snapshot, replace(question, all_fixes=True), setup)
+    report = add_cluster_options(report, sources)
+    if fix is not None:
+        write_fix(report, fix, output, repeatable_arguments())
+    else:
+        writer.write(report, render_preempt)
+    # `winners` are the nodes that the pod would get without preemption.
+    lacks_room = report.has_pending_pod and (not report.winners or report.may_lack_blocking_pods)
+    return EXIT_FINDING if exit_code and lacks_room else 0

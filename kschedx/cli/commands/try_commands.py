@@ -1,0 +1,212 @@
+"""`kschedx try`, which shows what kubectl and Helm commands would do. It never runs them.
+
+The input is one command, as in `kschedx try kubectl delete node worker-3`, or a shell script. This
+module reads that input and the cluster, and `kschedx.answers.any_change.script` simulates the
+commands.
+"""
+
+import os
+import sys
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.cli.arguments.command_line import ARGUMENTS
+from kschedx.cli.arguments.completion import complete_namespace, complete_try_command
+from kschedx.cli.arguments.options import (
+    Accept,
+    AutoscalerOptions,
+    Details,
+    Display,
+    FailOnOutcome,
+    FixNumber,
+    PageFormat,
+    PageOutput,
+    ServerQueryOptions,
+    Sources,
+    namespace_option,
+    with_option_groups,
+)
+from kschedx.cli.printing.simulation_output import (
+    NoFixes,
+    SimulationOutput,
+    StartSeconds,
+    StopSeconds,
+    parse_strictness,
+    parse_timing,
+)
+from kschedx.cli.sources.live_cluster import LiveCluster
+from kschedx.cli.sources.reading import max_bytes, read_cluster_and_setup, refuse_stdin_twice
+from kschedx.cli.sources.script_programs import ScriptPrograms
+
+if TYPE_CHECKING:
+    from kschedx.changes.deploy.kubectl.reader import Script
+
+
+@with_option_groups
+def try_commands(
+    words: Annotated[
+        list[str] | None,
+        typer.Argument(
+            metavar="kubectl ...",
+            help="A command of kubectl, k, oc or helm as you would type it, a script in quotes, "
+            "or - for a script on standard input.",
+            autocompletion=complete_try_command,
+            show_default=False,
+        ),
+    ] = None,
+    *,
+    download: Annotated[
+        bool,
+        typer.Option("--download", help="Download the remote charts and bases that commands name."),
+    ] = False,
+    env: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--env",
+            metavar="NAME[=VALUE]",
+            help="Set a variable of the script. A name alone takes its value from the "
+            "environment, which a script cannot read otherwise. Can be repeated.",
+            show_default=False,
+        ),
+    ] = None,
+    stop_seconds: StopSeconds = None,
+    start_seconds: StartSeconds = 10,
+    no_fixes: NoFixes = False,
+    fix: FixNumber = None,
+    sources: Sources,
+    asking: ServerQueryOptions,
+    autoscaler: AutoscalerOptions,
+    namespace: Annotated[
+        str | None,
+        namespace_option(
+            help="The namespace for commands that name none.", autocompletion=complete_namespace
+        ),
+    ] = None,
+    output: PageOutput = PageFormat.TEXT,
+    fail_on: FailOnOutcome = None,
+    accept: Accept = None,
+    details: Details = False,
+    display: Display,
+) -> int:
+    """See what kubectl or Helm commands would do.
+
+    Reads kubectl's apply, create, replace, patch, set, scale, autoscale, expose, label, annotate,
+    taint, cordon, uncordon, drain, delete, rollout and wait, Helm's install, upgrade, rollback and
+    uninstall, and sleep. It simulates what follows, and changes nothing. Its own options come
+    before the word kubectl or helm. Exits with code 1 if the change gets stuck.
+
+    A script may use variables, for, &&, || true, $(date), and kubectl get in $(...) or before
+    xargs. If any lines cannot be read, it lists them and simulates nothing.
+
+    Examples:
+      kschedx try kubectl scale deploy/web -n shop --replicas=16
+      kschedx try helm upgrade web ./chart -n shop
+      kschedx try --fail-on risk kubectl apply -f web.yaml
+      kschedx try -f cluster.json kubectl delete node worker-3
+      kschedx try --env NODE=worker-3 - < runbook.sh
+    """
+    report_output = SimulationOutput(
+        output, details, fix, parse_strictness(fail_on, accept), display
+    )
+    report_output.validate(no_fixes=no_fixes)
+    timing = parse_timing(stop_seconds, start_seconds)
+    asking.refuse_together_with({"-f": sources.filenames})
+    programs = ScriptPrograms(sources, may_download=download)
+    script = _read_script(words or (), env or (), sources, programs)
+    if not sources.filenames:
+        # Read the cluster that the commands are for, which they may name with --context.
+        sources = sources._replace(context=script.context, kubeconfig=script.kubeconfig)
+    _drop_script_from_arguments()
+    live = LiveCluster(sources)
+    snapshot, setup = read_cluster_and_setup(
+        sources, display, autoscaler, namespace=namespace, live=live, writes=True
+    )
+    from kschedx.answers.any_change.script import try_script
+    from kschedx.answers.any_change.written_objects import writes_of_script
+    from kschedx.answers.rollouts.upgrade import UpgradeOptions
+    from kschedx.base.record import replace
+    from kschedx.output.reports.cards.what_if import what_if_card
+
+    snapshot = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
+    # This contacts the API server only with --dry-run=server or --read-keys.
+    snapshot = live.ask(asking, snapshot, lambda s: writes_of_script(s, script, setup), display)
+    writer = report_output.make_writer(snapshot, sources, setup.source)
+    with writer.progress("simulating"):
+        options = UpgradeOptions(
+            timing=timing, fixes=not no_fixes, all_fixes=report_output.shows_all_fixes
+        )
+        report = try_script(snapshot, script, setup, options, writer.on_settled(what_if_card, fix))
+    return report_output.write(report, sources, writer, report.error)
+
+
+def _drop_script_from_arguments() -> None:
+    """Keep only kschedx's own options in `ARGUMENTS`, which suggested commands repeat.
+
+    The command to try follows a "--", and "-" stands for a script on standard input.
+    """
+    arguments = ARGUMENTS.get()
+    if "--" in arguments:
+        arguments = arguments[: arguments.index("--")]
+    ARGUMENTS.set([word for word in arguments if word != "-"])
+
+
+def _read_script(
+    words: Sequence[str], env: Sequence[str], sources: Sources, programs: ScriptPrograms
+) -> "Script":
+    """Read the command in the arguments, or the script on standard input. Raises KschedxError."""
+    from kschedx.changes.deploy.errors import UnreadableError
+    from kschedx.changes.deploy.kubectl.reader import Readers
+    from kschedx.changes.deploy.shell.limits import MAX_SCRIPT_BYTES, require_size
+    from kschedx.changes.deploy.shell.reading import given_variables, read_script
+    from kschedx.input.files.sources import STDIN_NAME, load_documents, to_utf_8
+    from kschedx.replay.apiserver.objects.named import ManifestFile
+
+    # All paths that this run reads. At most one of them may be "-", for standard input.
+    input_paths = [*(sources.filenames or ()), *(sources.with_files or ())]
+
+    def read_file(path: str, recursive: bool) -> Iterator[ManifestFile]:
+        """Yield the manifests of `kubectl -f PATH`. `recursive` is kubectl's flag -R."""
+        input_paths.append(path)
+        refuse_stdin_twice(input_paths)
+        for document in load_documents(path, max_bytes(sources), manifests=True):
+            if document.skip_reason:  # the reason why the file was not read, such as encryption
+                raise KschedxError("unreadable-file", f"{document.name}: {document.skip_reason}")
+            # Without -R, kubectl reads the files of a folder, but not those of its subfolders.
+            is_top_level = not document.discovered or Path(document.name).parent == Path(path)
+            if recursive or is_top_level:
+                yield ManifestFile(document.name, _decode_utf_8(document.content, document.name))
+
+    source: str | Sequence[str] = words
+    if list(words) == ["-"]:
+        input_paths.append("-")
+        refuse_stdin_twice(input_paths)
+        content = sys.stdin.buffer.read(MAX_SCRIPT_BYTES + 1)  # one more byte reveals an excess
+        require_size(len(content))
+        source = _decode_utf_8(to_utf_8(content, STDIN_NAME), STDIN_NAME)
+    elif len(words) == 1 and " " in words[0]:  # a whole script in quotes, such as "a && b"
+        source = words[0]
+    elif len(words) == 1 and Path(words[0]).suffix:  # a file name, such as runbook.sh
+        raise UnreadableError("a script is read from standard input", "use kschedx try - < FILE")
+    return read_script(
+        source,
+        Readers(
+            read_file,
+            programs.build_kustomization,
+            programs.read_helm_line,
+            programs.kubectl_defaults,
+        ),
+        sources.context,
+        sources.kubeconfig,
+        given_variables(env, os.environ),
+    )
+
+
+def _decode_utf_8(content: bytes, name: str) -> str:
+    try:
+        return content.decode()
+    except UnicodeDecodeError:
+        raise UsageError("not-utf-8", f"{name}: not UTF-8", hint="save the file as UTF-8") from None

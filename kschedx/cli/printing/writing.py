@@ -1,0 +1,123 @@
+"""Writes a command's report to standard output, in the format that `-o` selects.
+
+Each renderer is imported only if its format is selected, to keep the start fast. Text and HTML go
+through `printable_report`, which makes control characters visible, because anyone who can create
+objects in the cluster can put them into names and messages.
+"""
+
+import os
+import shutil
+import sys
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from kschedx.cli.arguments.command_line import repeatable_arguments
+from kschedx.cli.arguments.options import Display, OutputFormat, PageFormat
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.output.render.text.page import Style
+    from kschedx.output.reports.assumed_cluster import AssumedCluster
+
+
+Report = TypeVar("Report")
+
+
+def write_report(
+    report: Report,
+    as_text: "Callable[[Report, Style], str]",
+    output: OutputFormat | PageFormat,
+    display: Display,
+    *,
+    details: bool = False,
+    snapshot: "Snapshot | None" = None,
+    source: str = "",
+    target: str = "",
+    what_if: "AssumedCluster | None" = None,
+) -> None:
+    """Write the report to standard output in the format `output`, and write nothing else.
+
+    `as_text` renders the report if the format is text. With a `snapshot`, the text names its nodes
+    without their DNS suffix. `source` names the input for the footer, such as "context prod".
+    `target` is the command-line argument that the user has asked about, such as "deploy/web".
+    `what_if` has the changes of the cluster that the report assumes, for JSON and YAML.
+    """
+    if output == OutputFormat.JSON:
+        from kschedx.output.render.json import render_json
+
+        sys.stdout.write(render_json(report, what_if))
+    elif output == OutputFormat.YAML:
+        from kschedx.output.render.yaml import render_yaml
+
+        sys.stdout.write(render_yaml(report, what_if))
+    elif output is PageFormat.HTML:
+        from kschedx.output.render.html.report import render_html
+        from kschedx.output.reports.printable import printable_report
+
+        sys.stdout.write(render_html(printable_report(report), source))
+    else:
+        from kschedx.base.record import replace
+        from kschedx.output.reports.printable import printable_report
+
+        style = replace(
+            style_of_stdout(display, snapshot, details=details), source=source, target=target
+        )
+        sys.stdout.write(as_text(printable_report(report), style))
+
+
+def what_if_of(snapshot: "Snapshot | None") -> "AssumedCluster | None":
+    """Return what --with, --without and --add-nodes have changed; None if they were not used."""
+    if snapshot is None or not snapshot.has_what_if_changes:
+        return None
+    from kschedx.output.reports.assumed_cluster import AssumedCluster
+
+    return AssumedCluster.of(snapshot)
+
+
+def write_fix(report: Any, number: int, output: PageFormat, arguments: Sequence[str] = ()) -> None:
+    """Write the fix with this `number`, for --fix.
+
+    Text output is a shell script, and any other format gives kustomize patches in YAML. `arguments`
+    is the command line of this run, for suggested commands. Raises KschedxError if the report has
+    no such fix.
+    """
+    if output is PageFormat.TEXT:
+        from kschedx.output.render.text.fixes import render_fix
+        from kschedx.output.reports.printable import printable_report
+
+        sys.stdout.write(render_fix(printable_report(report).fix(number), arguments))
+    else:
+        from kschedx.output.render.yaml import render_kustomization
+
+        sys.stdout.write(render_kustomization(report.fix(number)))
+
+
+def style_of_stdout(display: Display, snapshot: "Snapshot | None", *, details: bool) -> "Style":
+    """Return the width, colours and characters that stdout supports.
+
+    If stdout is not a terminal, a fixed default width is used.
+    """
+    from kschedx.model.api.node import Node
+    from kschedx.model.cluster.wording.names import short_node_names
+    from kschedx.output.render.text.page import PIPE_WIDTH, Style
+
+    is_terminal = sys.stdout.isatty()
+    no_color = display.no_color or os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
+    return Style(
+        width=shutil.get_terminal_size((PIPE_WIDTH, 0)).columns if is_terminal else PIPE_WIDTH,
+        colour=is_terminal and not no_color,
+        ascii_only=not _stdout_can_encode("·…→█░"),
+        details=details,
+        arguments=repeatable_arguments(),
+        short_names={} if snapshot is None else short_node_names(snapshot.all(Node)),
+    )
+
+
+def _stdout_can_encode(text: str) -> bool:
+    try:
+        text.encode(sys.stdout.encoding or "ascii")
+    except (LookupError, UnicodeEncodeError):
+        return False
+    return True

@@ -1,0 +1,261 @@
+"""Reads the live cluster that options such as --context and --kubeconfig select.
+
+Reading mostly means waiting for the API server, so `kschedx why` uses that time. Another thread
+imports the code that computes the answer. On a large cluster, `EarlyViewBuilder` also begins to
+build the `ClusterView`, the index of nodes with their pods and free resources, while the pods still
+arrive.
+"""
+
+import math
+import re
+import sys
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext, suppress
+from functools import cached_property, partial
+from importlib import import_module
+from threading import Thread
+from typing import TYPE_CHECKING, TypeVar
+
+from kschedx.base.errors import KschedxError
+from kschedx.cli.arguments.kubectl_options import overrides_of
+from kschedx.cli.arguments.options import (
+    Display,
+    ServerQueryOptions,
+    Sources,
+    parse_duration_option,
+)
+from kschedx.cli.printing.progress import progress_bar
+
+if TYPE_CHECKING:
+    from kschedx.input.live.access import ClusterAccess
+    from kschedx.input.live.lister import PodListener
+    from kschedx.input.live.metrics import MetricsReader
+    from kschedx.model.api.meta import Object
+    from kschedx.model.api.pod import Pod
+    from kschedx.model.cluster.views.cluster_view import ClusterView, ViewBuilder
+    from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.replay.apiserver.write import Write
+    from kschedx.replay.schedulers.choice import SchedulerChoice
+
+Report = TypeVar("Report")
+
+
+class LiveCluster:
+    """The live cluster that the command-line options select.
+
+    The options are resolved once, when the cluster is first used.
+    """
+
+    def __init__(self, sources: Sources) -> None:
+        self._sources = sources
+
+    @cached_property
+    def access(self) -> "ClusterAccess":
+        """The connection settings of the cluster. Raises UsageError for an invalid option."""
+        from kschedx.input.live.access import ClusterAccess, ClusterOptions
+
+        sources = self._sources
+        seconds = None
+        if sources.request_timeout is not None:
+            # As in kubectl, a timeout of 0 means no limit.
+            seconds = parse_duration_option(sources.request_timeout) or math.inf
+        overrides = overrides_of(sources.kubectl)
+        return ClusterAccess(
+            ClusterOptions(sources.context, sources.kubeconfig, seconds, overrides)
+        )
+
+    @property
+    def namespace(self) -> str | None:
+        """The namespace of the kubeconfig's context, or None if the input is files."""
+        if not self._sources.filenames:
+            with suppress(KschedxError):  # `read` will report the error.
+                return self.access.target.namespace
+        return None
+
+    def read(
+        self,
+        display: Display,
+        essential: "Collection[type[Object]]",
+        namespaces: Sequence[str],
+        events: tuple[str | None, str | None, bool, str] | None = None,
+        *,
+        with_operators: bool = True,
+        listener: "PodListener | None" = None,
+    ) -> "Snapshot":
+        """Read the cluster into a snapshot, with a progress bar on stderr.
+
+        Raises KschedxError if a kind in `essential` cannot be read. If the user may not list all
+        pods or all nodes, only the given `namespaces` are read.
+
+        `events` selects the Events to read, by the fields of an `EventScope`: (namespace, target,
+        everything, preemptor). None reads no Events. `with_operators` also reads the custom
+        resources of operators. A `listener` gets the pods while they arrive.
+        """
+        from kschedx.base.record import replace
+        from kschedx.input.live.cloud_names import cloud_names
+        from kschedx.input.live.nearby import EventScope
+        from kschedx.input.live.read import read_cluster
+
+        event_scope = None if events is None else EventScope(*events)
+        asked_namespace = None if event_scope is None else event_scope.namespace
+        cluster = self.access.connect()
+        try:
+            bar = progress_bar(sys.stderr, "reading the cluster", quiet=display.quiet)
+            background_import = _import_why_in_background() if listener else nullcontext()
+            with bar as progress, background_import:
+                snapshot = read_cluster(
+                    cluster,
+                    essential=essential,
+                    namespaces=namespaces,
+                    default_namespace=asked_namespace or self.namespace or "default",
+                    progress=progress,
+                    events=event_scope,
+                    with_operators=with_operators,
+                    listener=listener,
+                )
+        finally:
+            cluster.close()
+        names = cloud_names(self.access.target)
+        return replace(snapshot, context_namespace=self.namespace, cloud_names=names)
+
+    def metrics_reader(self, snapshot: "Snapshot") -> "MetricsReader | None":
+        """Return a function that reads the pods' actual resource usage from the metrics API.
+
+        Return None unless `snapshot` came from the live cluster, and that cluster has a metrics
+        API.
+        """
+        # `as_stored` marks a live cluster, and `not_asked` has the kinds that were not read so far.
+        if not (snapshot.as_stored and "PodMetrics" in snapshot.not_asked):
+            return None
+        from kschedx.input.live.metrics import read_metrics
+
+        return partial(read_metrics, self.access.connect)
+
+    def ask(
+        self,
+        options: ServerQueryOptions,
+        snapshot: "Snapshot",
+        find_writes: "Callable[[Snapshot], Sequence[Write]]",
+        display: Display,
+    ) -> "Snapshot":
+        """Return the snapshot with the results of --dry-run=server and --read-keys, if given.
+
+        `find_writes` returns the writes that the user's change would make to a given snapshot.
+        """
+        if options == ServerQueryOptions():  # neither option is given
+            return snapshot
+        from kschedx.cli.sources.asking import with_server_answers
+
+        with progress_bar(
+            sys.stderr, "asking the server", quiet=display.quiet, in_logs=True
+        ) as bar:
+            return with_server_answers(snapshot, find_writes, options, self.access, bar)
+
+
+def add_cluster_options(report: Report, sources: Sources) -> Report:
+    """Add options such as --context to the commands that the report suggests.
+
+    These commands then run against the cluster that kschedx has read.
+    """
+    kubectl = sources.kubectl
+    values = {
+        "--kubeconfig": sources.kubeconfig,
+        "--context": sources.context,
+        "--cluster": kubectl.cluster,
+        "--user": kubectl.user,
+        # Remove "user:password@" from the URL.
+        "--server": kubectl.server and re.sub(r"[^/]*@", "", kubectl.server),
+        "--as": kubectl.as_,
+    }
+    options = [(name, str(value)) for name, value in values.items() if value]
+    options += [("--as-group", group) for group in kubectl.as_group or ()]
+    if not options:
+        return report
+    from kschedx.advice.edits.edit import Step
+    from kschedx.base.record import replace
+    from kschedx.model.cluster.wording.command_line import CommandLine
+    from kschedx.output.reports.printable import replace_parts
+    from kschedx.rows.row import Label, Row
+
+    # Commands appear in the steps of fixes, and in the "Run" and "Check" lines of an answer.
+    def add_to_step(step: Step) -> Step:
+        return replace(
+            step,
+            command=step.command.with_cluster_options(options),
+            joint_command=step.joint_command.with_cluster_options(options),
+            prerequisite=step.prerequisite.with_cluster_options(options),
+            confirm=step.confirm.with_cluster_options(options),
+        )
+
+    def add_to_row(row: Row) -> Row:
+        lines: list[str] = []
+        for line in row.lines:
+            if isinstance(line, CommandLine):
+                lines.append(line.with_cluster_options(options))
+            elif row.label in (Label.RUN, Label.CHECK):
+                # Without the options, the command would act on the current context.
+                raise TypeError(f"a {row.label} row has a line that is no CommandLine")
+            else:
+                lines.append(line)
+        return replace(row, lines=tuple(lines))
+
+    return replace_parts(replace_parts(report, Step, add_to_step), Row, add_to_row)
+
+
+_SWITCH_SECONDS = 0.0005
+"""The thread switch interval during the import, a tenth of Python's default.
+
+With it, a thread that has received a response waits less for the importing thread's GIL.
+"""
+
+
+@contextmanager
+def _import_why_in_background() -> Iterator[None]:
+    """Import the code of the answer in another thread while the block runs."""
+    before = sys.getswitchinterval()
+    sys.setswitchinterval(_SWITCH_SECONDS)
+    thread = Thread(target=import_module, args=("kschedx.answers.pending.why",), daemon=True)
+    thread.start()
+    try:
+        yield
+        thread.join()  # The process may fork later, and must then have no other thread.
+    finally:
+        sys.setswitchinterval(before)
+
+
+class EarlyViewBuilder:
+    """A PodListener that builds the view of the cluster while a long list of pods arrives.
+
+    The API server writes such a list more slowly than kschedx decodes it, so there is time to
+    spare.
+    """
+
+    def __init__(self, request: "SchedulerChoice") -> None:
+        self._scheduler_choice = request
+        self._builder: ViewBuilder | None = None
+
+    def add(self, pods: "Mapping[str, Pod]", version: str | None) -> None:
+        """Add the next part of the list of pods. `version` is the server's Kubernetes version.
+
+        Raises KschedxError if the scheduler cannot be set up.
+        """
+        if self._builder is None:
+            from kschedx.answers.question.setup import set_up
+            from kschedx.model.cluster.views.cluster_view import ViewBuilder
+
+            self._builder = ViewBuilder(
+                set_up(self._scheduler_choice, version).scheduler.accounting
+            )
+        self._builder.add(pods)
+
+    def discard(self) -> None:
+        """Forget the pods so far, because the list has broken off."""
+        self._builder = None
+
+    def view_of(self, snapshot: "Snapshot") -> "ClusterView | None":
+        """Finish the view for the snapshot.
+
+        Return None if no pods were added, or if the snapshot has other pods, such as after --with.
+        """
+        builder = self._builder
+        return builder.build(snapshot) if builder and builder.has_pods_of(snapshot) else None

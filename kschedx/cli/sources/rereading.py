@@ -1,0 +1,140 @@
+"""Rereads the cluster for the long-running commands `watch` and `mcp`.
+
+The input is a live cluster or the files of `-f`. The modification times of files show whether
+reading them again is worthwhile.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.cli import garbage_collection
+from kschedx.cli.arguments.options import AutoscalerOptions, Display, ServerQueryOptions, Sources
+from kschedx.cli.sources.live_cluster import LiveCluster
+from kschedx.cli.sources.reading import EventsToRead, RequiredInput, read_cluster_and_setup
+
+if TYPE_CHECKING:
+    from kschedx.answers.question.setup import Setup
+    from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.replay.apiserver.write import Write
+
+_FileState = tuple[str, int, int]
+"""A file's path, modification time in nanoseconds, and size."""
+
+
+class Rereader:
+    """A reader that can read the same files or live cluster repeatedly."""
+
+    def __init__(
+        self,
+        sources: Sources,
+        display: Display,
+        autoscaler: AutoscalerOptions,
+        asking: ServerQueryOptions | None = None,
+    ) -> None:
+        self._files = tuple(sources.filenames or ())
+        self._with_files = tuple(sources.with_files or ())
+        if "-" in (*self._files, *self._with_files):
+            raise UsageError(
+                "stdin-once",
+                "standard input cannot be read again",
+                hint="save it to a file and use -f FILE",
+            )
+        self.sources = sources
+        self._display = display
+        self._autoscaler = autoscaler
+        self._cluster = LiveCluster(sources)
+        self._asking = asking or ServerQueryOptions()
+        # Load the kubeconfig now, so that a later `kubectl config use-context` does not switch the
+        # cluster. If that fails, the first read reports the error.
+        with suppress(KschedxError):
+            self.name  # noqa: B018 - the property loads and caches the kubeconfig
+        self._states_at_last_read: tuple[_FileState, ...] | None = None
+        self.source = ""
+        """What was read last, such as "context prod" or "cluster.json"."""
+
+    def query_server(
+        self, snapshot: "Snapshot", find_writes: "Callable[[Snapshot], Sequence[Write]]"
+    ) -> "Snapshot":
+        """Return the snapshot with the API server's answers for --dry-run=server and --read-keys.
+
+        `find_writes` returns the objects that the simulated change would write. Without those
+        options, the snapshot is returned unchanged.
+        """
+        return self._cluster.ask(
+            self._asking, snapshot, find_writes, self._display._replace(quiet=True)
+        )
+
+    @property
+    def is_live(self) -> bool:
+        """Whether the input is a live cluster rather than files."""
+        return not self._files
+
+    @property
+    def name(self) -> str:
+        """The cluster's name, such as "context prod", or "" for files.
+
+        Raises KschedxError if no cluster is configured.
+        """
+        return self._cluster.access.target.shown if self.is_live else ""
+
+    @property
+    def changed(self) -> bool:
+        """Whether the input may have changed since the last read. Always true for a cluster."""
+        return self.is_live or self._states_at_last_read != self._file_states()
+
+    def read(
+        self,
+        need: RequiredInput = RequiredInput.REPLAY,
+        namespace: str | None = None,
+        target: str | None = None,
+        events: EventsToRead = EventsToRead.ALL,
+        on_raw: "Callable[[Snapshot], None]" = lambda _: None,
+    ) -> "tuple[Snapshot, Setup]":
+        """Read the cluster again, and return its snapshot and the scheduler setup.
+
+        The parameters are those of `kschedx.cli.sources.reading.read_cluster_and_setup`.
+
+        The snapshot's notes are printed only on the first read. Callers should drop the previous
+        snapshot first, so that its memory can be freed. Raises KschedxError if the input cannot be
+        read.
+        """
+        garbage_collection.free_old_snapshots()
+        # Taken before the read, so that a file that changes meanwhile is read again next time.
+        states = self._file_states()
+        snapshot, setup = read_cluster_and_setup(
+            self.sources,
+            self._display,
+            self._autoscaler,
+            namespace=namespace,
+            target=target,
+            need=need,
+            events=events,
+            live=self._cluster,
+            on_raw=on_raw,
+        )
+        self._states_at_last_read = states
+        self.source = setup.source
+        self._display = self._display._replace(quiet=True, verbose=False)
+        return snapshot, setup
+
+    def _file_states(self) -> tuple[_FileState, ...]:
+        names = (*self._files, *self._with_files)
+        return tuple(state for name in names for state in _states_below(Path(name)))
+
+
+def _states_below(path: Path) -> Iterator[_FileState]:
+    """Yield (path, modification time, size) for a file, or for a folder and all its contents.
+
+    Nothing is yielded if the path does not exist on disk. That is the case for bundled examples,
+    such as "example:gang".
+    """
+    contents = sorted(path.rglob("*")) if path.is_dir() else []
+    for entry in (path, *contents):
+        try:
+            status = entry.stat()
+        except OSError:
+            continue
+        yield str(entry), status.st_mtime_ns, status.st_size

@@ -1,0 +1,98 @@
+"""What the search for obstacles works with: what stops a pod, and the changes that may be why."""
+
+from collections.abc import Hashable
+from typing import Final, Self
+
+from kschedx.base.record import Record
+from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.obstacles.obstacle import (
+    PREEMPTS,
+    BlamedChange,
+    PodObstacle,
+    PodStage,
+)
+from kschedx.model.api.meta import Object
+from kschedx.model.api.quantity import PODS
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
+from kschedx.model.cluster.workloads.template_parts import TemplatePart
+from kschedx.model.snapshot.admission.requirements import RequiredObject
+from kschedx.rows.refusals import refusal_reason
+
+_CANNOT_START: Final = "cannot-start"
+
+
+class SuspectedChange(Record):
+    """A change that may be to blame for an obstacle, with what is needed to take it back."""
+
+    change: BlamedChange
+    part: TemplatePart | None = None
+    """The part of the pod's own template; None for a change of other objects."""
+    added: tuple[Object, ...] = ()
+    """The objects that would not be there without the change."""
+    earlier: tuple[Object, ...] = ()
+    """The objects that the change has modified or deleted, as they were before."""
+
+
+class Hindrance(Record):
+    """What stops a pod at one stage. At most one of `refusal`, `evidence` and `lack` is set."""
+
+    stage: PodStage
+    code: str
+    cause: str
+    refusal: CreationRefusal | None = None
+    evidence: Evidence | None = None
+    diagnosis: Diagnosis | None = None
+    """The diagnosis of `evidence`."""
+    lack: StartObstacle | None = None
+
+    @classmethod
+    def of_refusal(cls, refusal: CreationRefusal) -> Self:
+        return cls(PodStage.ADMISSION, refusal.code, refusal_reason(refusal), refusal=refusal)
+
+    @classmethod
+    def of_diagnosis(cls, diagnosis: Diagnosis, evidence: Evidence) -> Self:
+        cause = diagnosis.reason(evidence)
+        return cls(PodStage.SCHEDULING, diagnosis.code, cause, None, evidence, diagnosis)
+
+    @classmethod
+    def of_preemption(cls, evidence: Evidence) -> Self:
+        shortage = evidence.shortage
+        room = "room"
+        if shortage is not None and shortage.resource != PODS and not shortage.is_mixed:
+            room = (
+                f"{evidence.unit(shortage.resource).amount(shortage.need(shortage.resource))} free"
+            )
+        cause = f"no node that it may use has {room}, so it evicts pods of lower priority"
+        return cls(PodStage.SCHEDULING, PREEMPTS, cause)
+
+    @classmethod
+    def of_lack(cls, lack: StartObstacle) -> Self:
+        return cls(PodStage.START, _CANNOT_START, lack.clause, lack=lack)
+
+    @property
+    def missing_object(self) -> RequiredObject | None:
+        """The object or key that the pod lacks; None for the key of an immutable object."""
+        lack = self.lack
+        return lack.requirement if lack and not (lack.keys and lack.keys.is_immutable) else None
+
+    @property
+    def key(self) -> Hashable:
+        """What tells it from others of its stage, whatever the amounts are."""
+        if self.refusal is not None:
+            # A pod that violates one LimitRange in several ways has one obstacle.
+            return self.code, self.refusal.name or self.refusal.about
+        if self.lack is not None:
+            return self.lack.requirement or (self.lack.container, self.lack.path)
+        return self.stage
+
+
+class FoundObstacle(PodObstacle, kw_only=True):
+    """An obstacle with the replay or the refusal behind it, which a report does not keep."""
+
+    found: Hindrance
+
+    @property
+    def reported(self) -> PodObstacle:
+        return PodObstacle(**{name: getattr(self, name) for name in PodObstacle.__struct_fields__})

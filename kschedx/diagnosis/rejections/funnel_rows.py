@@ -1,0 +1,584 @@
+"""Puts into words why nodes reject a pod, such as "3 nodes are cordoned".
+
+The input is the "funnel" from `funnel.py`, which groups the nodes by their main reason to reject
+the pod. Each type of cause has a `Predicate`: words such as "are cordoned" that follow the nodes'
+names, in which "it" is the pod. `funnel_rows` makes the table of all nodes from them. The first
+part of the file lists who uses a scarce resource on the node that comes closest to fitting.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence, Set, Sized
+from functools import partial
+from typing import Any, Final, NamedTuple, Self
+
+from kschedx.base.deferred import ByClass, inherited_entry
+from kschedx.base.published import Hidden, NodeNames
+from kschedx.base.record import Record, replace
+from kschedx.base.words import capitalized, format_count, inflect, join_few_names
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.rejections.blockers import Blocker, is_cordon, is_cordon_taint
+from kschedx.diagnosis.rejections.funnel import (
+    FunnelStage,
+    RejectionGroup,
+    stage_of,
+    without_nodes,
+)
+from kschedx.diagnosis.resources.requests import resource_request
+from kschedx.diagnosis.resources.room import is_resized, reserving_pods
+from kschedx.model.api.node import Taint
+from kschedx.model.api.quantity import show_amount, show_shortfall
+from kschedx.model.cluster.nodes.target_pools import MIN_NODES_FOR_POOLS, TargetPools
+from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.wording.names import topology_word
+from kschedx.model.cluster.wording.units import Unit
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
+from kschedx.model.ecosystem.taints import CONTROL_PLANE, LEAVING, TROUBLES, is_startup_taint
+from kschedx.replay.engine.causes import claims, legacy, neighbours, placement, room
+from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
+from kschedx.replay.engine.causes.optional import (
+    DEVICE_CLAIM_CAUSE,
+    DEVICES_ELSEWHERE,
+    RESOURCE_NOT_OFFERED,
+    SEARCH_TOO_LONG,
+    TOO_FEW_DEVICES,
+)
+from kschedx.replay.engine.causes.room import InsufficientResource
+
+_MAX_HOLDERS: Final = 3
+"""About how many users of a resource are listed for one node. The others are summed up."""
+
+
+class Holder(Record):
+    """The amount of a resource that one workload, or several small ones, request on a node."""
+
+    name: str
+    amount: int
+
+
+def _largest_first(holder: Holder) -> tuple[int, str]:
+    return -holder.amount, holder.name
+
+
+class ClosestNode(Record):
+    """The usage of one resource on the node that is closest to fitting. Cpu is in millicores."""
+
+    node: str
+    resource: str
+    allocatable: int
+    free: int
+    """The amount that is neither requested nor reserved for a nominated pod."""
+    holders: tuple[Holder, ...]
+    """The largest users of the resource. If there are many, the last entry sums up the rest."""
+    unit: Hidden[Unit]
+
+    @classmethod
+    def of(cls, node: str, resource: str, evidence: Evidence) -> Self:
+        """Add up the requests for the resource on the node, by workload."""
+        cluster = evidence.cluster
+        pod = evidence.attempt.pod
+        amounts: Counter[str] = Counter()
+        for other in cluster.nodes[node].pods:
+            state = " (terminating)" if other.terminating else ""
+            name = evidence.workload_of(other.pod)
+            amounts[f"{capitalized(name)}{state}"] += other.requests.get(resource, 0)
+        for other in reserving_pods(node, pod, cluster):
+            name = f"reserved for pod {evidence.name(other.key)}"
+            amounts[name] += other.spec_requests.get(resource, 0)
+        holders = [Holder(name, amount) for name, amount in amounts.items() if amount > 0]
+        holders.sort(key=_largest_first)
+        if len(holders) > _MAX_HOLDERS:
+            rest = holders[_MAX_HOLDERS - 1 :]
+            total = sum(holder.amount for holder in rest)
+            others = Holder(format_count(len(rest), "other workload"), total)
+            holders = [*holders[: _MAX_HOLDERS - 1], others]
+        allocatable = cluster.nodes[node].allocatable.get(resource, 0)
+        free = max(0, allocatable - amounts.total())
+        return cls(node, resource, allocatable, free, tuple(holders), evidence.unit(resource))
+
+
+def describe_shortfalls(blockers: Iterable[Blocker], evidence: Evidence) -> Iterator[str]:
+    """Yield one line for each resource that the pod lacks, such as "n1 is short of cpu by 500m"."""
+    if device_causes := evidence.causes.all(TOO_FEW_DEVICES.if_loaded):
+        yield f"the pod claims {device_causes[0].describe_requests()}"
+    for blocker in blockers:
+        if blocker.cause.code != InsufficientResource.code or not blocker.short_by:
+            continue
+        facts = blocker.cause.facts
+        node = blocker.nearest
+        resource = facts["resource"]
+        request = resource_request(evidence.attempt.pod, resource)
+        missing = show_shortfall(resource, blocker.short_by, facts["allocatable"])
+        parts = [f"{node} is short of {resource} by {missing}"]
+        if not request.is_single_container:
+            parts.append(f"the request is {request.format_as_sum()}")
+        if holders := _describe_holders(node, resource, evidence):
+            parts.append(f"in use: {holders}")
+        yield "; ".join(parts)
+
+
+def _describe_holders(node: str, resource: str, evidence: Evidence) -> str:
+    """List who uses a resource on the node, such as "2500m DaemonSet log-agent + 500m web-7"."""
+    cluster = evidence.cluster
+    pod = evidence.attempt.pod
+    workloads: dict[str, list[PodView]] = {}
+    for other in cluster.nodes[node].pods:
+        if other.requests.get(resource, 0):
+            workloads.setdefault(evidence.workload_of(other.pod), []).append(other)
+    holders = []
+    for workload, pods in workloads.items():
+        amount = sum(other.requests[resource] for other in pods)
+        holders.append(Holder(_name_pods_on_node(workload, pods, evidence), amount))
+    for nominated in reserving_pods(node, pod, cluster):
+        if amount := nominated.spec_requests.get(resource, 0):
+            holders.append(Holder(f"reserved for {evidence.name(nominated.key)}", amount))
+    holders.sort(key=_largest_first)
+    if len(holders) > _MAX_HOLDERS + 1:  # a single further holder is named, and not summed up
+        rest = holders[_MAX_HOLDERS:]
+        others = Holder(f"in {len(rest)} more", sum(holder.amount for holder in rest))
+        holders = [*holders[:_MAX_HOLDERS], others]
+    return " + ".join(f"{show_amount(resource, holder.amount)} {holder.name}" for holder in holders)
+
+
+def _name_pods_on_node(workload: str, pods: list[PodView], evidence: Evidence) -> str:
+    """Return a name for a workload's pods on one node, such as "web-7 (terminating)".
+
+    A single pod goes by its own name, unless it is of the one-per-node kind, as in a DaemonSet.
+    Otherwise the workload's name is used. A note marks terminating pods and pending resizes.
+    """
+    uses_pod_name = len(pods) == 1 and not is_one_per_node(pods[0].pod)
+    name = evidence.name(pods[0].key) if uses_pod_name else workload
+    states = []
+    if any(pod.terminating for pod in pods):
+        states.append("terminating")
+    if any(is_resized(pod.pod) for pod in pods):
+        states.append("resized, not yet applied")
+    return f"{name} ({', '.join(states)})" if states else name
+
+
+class FunnelRow(Record):
+    """Nodes that reject the pod for one reason. Each node is in one row only."""
+
+    code: str
+    """The machine-readable code of the reason why these nodes reject the pod."""
+    message: str
+    """What is wrong with the nodes, such as "are cordoned" in "3 nodes are cordoned"."""
+    permanent: bool
+    """Whether the pod can never use these nodes, whatever their state and their other pods."""
+    nodes: NodeNames
+    pools: tuple[str, ...] = ()
+    """The pools of these nodes, the one with the most of them first."""
+    is_foreign: bool = False
+    """Whether the row sums up the pools that the pod is not meant for."""
+    where: Hidden[str] = ""
+    """The nodes in the terms of a large cluster, such as "pool general"; empty in a small one."""
+
+
+def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
+    """Return one table row for each group of nodes. Groups that would read the same share a row.
+
+    All pools that the pod is not meant for share the last row.
+    """
+    funnel = evidence.funnel
+    foreign = funnel.foreign.difference(funnel.remaining_nodes) if funnel.groups else frozenset()
+    rows = [
+        FunnelRow(group.cause.code, message, group.stage.permanent, group.nodes)
+        for group, message in phrased_groups(without_nodes(funnel.groups, foreign), evidence)
+    ]
+    if foreign:
+        rows.append(_foreign_row(foreign, evidence))
+    return tuple(_with_pools(row, evidence.target_pools) for row in rows)
+
+
+def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
+    """Return the one row for all nodes of the pools that the pod is not meant for."""
+    access = evidence.target_pools.access
+    nodes = tuple(name for name in evidence.cluster.nodes if name in foreign)
+    code = placement.NodeAffinityMismatch.code
+    problem = _have("labels or taints that rule it out")
+    if foreign.isdisjoint(access.selected):
+        problem = _LACK_LABELS
+    elif foreign.isdisjoint(access.tolerated):
+        code = placement.UntoleratedTaint.code
+        problem = _have("taints that it does not tolerate")
+    return FunnelRow(code, problem.text_for(nodes), permanent=True, nodes=nodes, is_foreign=True)
+
+
+def _with_pools(row: FunnelRow, target_pools: TargetPools) -> FunnelRow:
+    """Return the row with its pools. In a large cluster, also set `where` to name its nodes."""
+    pools = target_pools.all_pools.containing(row.nodes)
+    row = replace(row, pools=tuple(pool.name for pool in pools))
+    if len(target_pools.cluster.nodes) < MIN_NODES_FOR_POOLS:
+        return row
+    # If each node is a pool of its own, naming the pools says no more than naming the nodes.
+    pools_group_nodes = len(pools) < len(row.nodes)
+    if row.is_foreign and len(pools) > 1:
+        where = f"{len(pools)} other pools" if pools_group_nodes else "other nodes"
+    elif pools_group_nodes and (target_pools.prefers_pool_names or row.is_foreign):
+        fallback = f"pool {pools[0].name}" if len(pools) == 1 else f"{len(pools)} pools"
+        where = target_pools.describe_nodes(row.nodes) or fallback
+    else:
+        where = join_few_names(row.nodes)
+    return replace(row, where=where)
+
+
+_SINGULAR: Final = {"are": "is", "have": "has", "do": "does", "lack": "lacks"}
+"""The singular of each verb that begins a phrase such as "are cordoned", if it differs."""
+
+
+class Predicate(NamedTuple):
+    """What is wrong with some nodes, as the words that follow their names."""
+
+    verb: str
+    """The first word, in the plural."""
+    rest: str
+    """The words after the verb."""
+    has_colon: bool = False
+    """Whether `rest` has a colon. An answer's first sentence has one already, and avoids these."""
+
+    def text_for(self, nodes: Sized) -> str:
+        """Return the words in the form that agrees with the number of nodes."""
+        return f"{inflect(len(nodes), _SINGULAR.get(self.verb, self.verb), self.verb)} {self.rest}"
+
+
+# Shorthands: `_are("cordoned")` is the predicate "are cordoned".
+_are: Final = partial(Predicate, "are")
+_have: Final = partial(Predicate, "have")
+_lack: Final = partial(Predicate, "lack")
+_do: Final = partial(Predicate, "do")
+_cannot: Final = partial(Predicate, "cannot")
+
+_LACK_LABELS: Final = _do("not have the labels that it requires")
+
+
+def describe_rejection(group: RejectionGroup, evidence: Evidence) -> str:
+    """Return why the group's nodes reject the pod, such as "are cordoned" or "is cordoned"."""
+    return predicate_for(group, evidence).text_for(group.nodes)
+
+
+def predicate_for(group: RejectionGroup, evidence: Evidence) -> Predicate:
+    """Return why the group's nodes reject the pod, for any number of nodes."""
+    if group.stage is FunnelStage.RESERVED:
+        return _are("in the control plane and cordoned")
+    describe = inherited_entry(type(group.cause), _PHRASES)
+    return describe(group.cause, group, evidence)
+
+
+def phrased_groups(
+    groups: Iterable[RejectionGroup], evidence: Evidence
+) -> list[tuple[RejectionGroup, str]]:
+    """Regroup the nodes by the words for their problem, and return each group with these words.
+
+    The short answer and the table of all nodes both use this, so their numbers agree. Unavailable
+    nodes with another main cause get a group of their own: "are cordoned, and also have ...".
+    """
+    causes_by_wording: dict[tuple[FunnelStage, str, tuple[Predicate, ...]], dict[str, Cause]] = {}
+    for group in groups:
+        # The stages after STATE are about other pods or capacity, or were not checked.
+        unavailable = evidence.funnel.unavailable if group.stage > FunnelStage.STATE else ()
+        main = predicate_for(group, evidence)
+        if group.causes.keys().isdisjoint(unavailable):
+            key = group.stage, group.cause.code, (main,)
+            causes_by_wording.setdefault(key, {}).update(group.causes)
+            continue
+        for node, cause in group.causes.items():
+            problems = (
+                (_describe_unavailability(node, evidence), main) if node in unavailable else (main,)
+            )
+            causes_by_wording.setdefault((group.stage, cause.code, problems), {})[node] = cause
+
+    phrased = []
+    for (stage, _, predicates), causes in causes_by_wording.items():
+        text = ", and also ".join(problem.text_for(causes) for problem in predicates)
+        phrased.append((RejectionGroup(stage, causes), text))
+    return phrased
+
+
+def _describe_unavailability(node: str, evidence: Evidence) -> Predicate:
+    """Say why a node is unavailable. A health problem takes precedence over a cordon."""
+    causes = evidence.causes.by_node[node]
+    state_causes = (cause for cause in causes if stage_of(cause) is FunnelStage.STATE)
+    main = min(state_causes, key=is_cordon)
+    return predicate_for(RejectionGroup(FunnelStage.STATE, {node: main}), evidence)
+
+
+_PHRASE_FOR_MIXED_CAUSES: Final = {
+    FunnelStage.VOLUMES: "cannot reach its volumes",
+    FunnelStage.TAINTS: "have taints that it does not tolerate",
+    FunnelStage.STATE: "are unavailable",
+    FunnelStage.CAPACITY: "are too full",
+}
+"""What is wrong with nodes that have different causes of one category."""
+
+
+def describe_obstacle(groups: Sequence[RejectionGroup], evidence: Evidence) -> str:
+    """Return a few words on why the nodes reject the pod, for the first sentence of an answer.
+
+    An example is "is cordoned". The result is empty if no short phrase covers all the groups.
+    """
+    if len(groups) > 1 and len({group.stage for group in groups}) == 1:
+        return _PHRASE_FOR_MIXED_CAUSES.get(groups[0].stage, "")
+    if len(groups) != 1 or groups[0].stage is FunnelStage.UNKNOWN:
+        return ""
+    group = groups[0]
+    cause = group.cause
+    has = inflect(len(group.nodes), "has", "have")
+    # These causes get a shorter phrase than in the table, without the pod, taint or label.
+    if (
+        isinstance(cause, neighbours.PodAntiAffinityConflict)
+        and topology_word(cause.topology_key) == "node"
+    ):
+        return f"{has} a pod that its anti-affinity avoids"
+    if group.stage is FunnelStage.TAINTS and getattr(cause, "key", "") not in CONTROL_PLANE:
+        return f"{has} a taint that it does not tolerate"
+    if isinstance(cause, placement.NodeAffinityMismatch):
+        return _LACK_LABELS.text_for(group.nodes)
+    problem = predicate_for(group, evidence)
+    return "" if problem.has_colon else problem.text_for(group.nodes)
+
+
+def cordoned_among(nodes: Iterable[str], evidence: Evidence) -> list[str]:
+    """Return those of the nodes that are cordoned, and whose labels and taints suit the pod."""
+
+    def suits(name: str) -> bool:
+        causes = evidence.causes.by_node.get(name, ())
+        other_causes = [cause for cause in causes if not is_cordon_taint(cause)]
+        return not any(isinstance(cause, _LABEL_AND_TAINT_CAUSES) for cause in other_causes)
+
+    views = evidence.cluster.nodes
+    return sorted(name for name in nodes if views[name].node.spec.unschedulable and suits(name))
+
+
+_LABEL_AND_TAINT_CAUSES: Final = (placement.UntoleratedTaint, placement.NodeAffinityMismatch)
+
+
+def cordon_clause(nodes: Iterable[str], evidence: Evidence) -> str:
+    """Return words such as "n1 and n2 are cordoned"; empty if no cordoned node suits the pod."""
+    names = cordoned_among(nodes, evidence)
+    return f"{join_few_names(names)} {inflect(len(names), 'is', 'are')} cordoned" if names else ""
+
+
+def name_or_count(nodes: Sequence[str]) -> str:
+    """Return the name of a single node, or else words such as "3 nodes"."""
+    return inflect(len(nodes), nodes[0], f"{len(nodes)} nodes")
+
+
+def describe_free_and_needed(group: RejectionGroup, evidence: Evidence) -> str:
+    """Return words such as " (at most 500m of the 2000m needed)"; empty unless room is short.
+
+    The first amount is the most that a node has free, or its whole size if all are too small.
+    """
+    if not group.lacks_amount:
+        return ""
+    causes = [cause for cause in group.causes.values() if isinstance(cause, InsufficientResource)]
+    resource = causes[0].resource
+    requested = causes[0].requested
+    unit = evidence.unit(resource)
+    most = max(cause.allocatable for cause in causes)
+    when = ""
+    if requested <= most:
+        most = max(0, *(cause.allocatable - cause.used for cause in causes))
+        # After a simulated change, say so if the amount differs from what the cluster has today.
+        nodes_today = evidence.cluster_before.nodes if evidence.cluster_before else {}
+        free_today = [
+            max(0, nodes_today[name].free(resource)) for name in group.nodes if name in nodes_today
+        ]
+        if max(free_today, default=most) != most:
+            when = "after the change, "
+    at_most = "at most " if len(causes) > 1 and most else ""
+    needed = unit.number(requested, needed=True)
+    return f" ({when}{at_most}{unit.number(most)} of the {needed} needed)"
+
+
+def describe_requirement(requirement: placement.FailedRequirement) -> str:
+    """Return a rule for a node label as people write it, such as "disk=ssd" or "cores > 8"."""
+    is_in = requirement.operator == "In"
+    if requirement.operator == "Exists" or (is_in and requirement.values == ("",)):
+        return requirement.key
+    if is_in and requirement.values:
+        values = [value or '""' for value in requirement.values]
+        return f"{requirement.key}={join_few_names(values, 'or')}"
+    return requirement.describe_requirement()
+
+
+def _describe_taint(
+    cause: placement.UntoleratedTaint, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
+    if is_cordon_taint(cause):
+        return _are("cordoned")
+    if cause.key in TROUBLES:
+        return _are(TROUBLES[cause.key].description)
+    if cause.key in LEAVING:
+        return _are("about to be removed")
+    if cause.key in CONTROL_PLANE:
+        return _have("the control-plane taint")
+    if is_startup_taint(cause.key):
+        return _have(f"the startup taint {cause.key}")
+    values_differ = any(
+        other is not cause and other.subject() != cause.subject() for other in group.causes.values()
+    )
+    if values_differ:  # the funnel merges many taints with one key into one group
+        return _have(f"a taint with the key {cause.key}")
+    return _have(f"the taint {Taint(cause.key, cause.value, cause.effect)}", has_colon=True)
+
+
+def _describe_labels(
+    cause: placement.NodeAffinityMismatch, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
+    """Describe the first rule of the pod's node selector or affinity that the nodes fail."""
+    if not cause.failed:
+        return _do("not match its node affinity")
+    rule = cause.failed[0]
+    if rule.operator == "DoesNotExist":
+        return _have(f"the label {rule.key}, which the pod avoids")
+    if rule.operator == "NotIn":
+        return _have(f"{rule.key}={join_few_names(rule.values, 'or')}, which the pod avoids")
+    if rule.operator not in ("In", "Exists"):
+        return _do(f"not meet its rule {describe_requirement(rule)}")
+    node_values = {evidence.cluster.nodes[node].labels.get(rule.key) for node in group.nodes}
+    # `found` is the first node's own value of the label.
+    if len(node_values) == 1 and rule.found and all(rule.values):
+        needed = join_few_names(rule.values, "or")
+        return _have(f"{rule.key}={rule.found} instead of {needed}")
+    return _lack(f"the label {describe_requirement(rule)}")
+
+
+def _in_domain(topology_key: str, pod: str) -> Predicate:
+    """Say where nodes are relative to a pod, as in "are in a zone with web-1"."""
+    word = topology_word(topology_key)
+    return _have(pod) if word == "node" else _are(f"in a {word} with {pod}")
+
+
+def _plural_of_domain(topology_key: str) -> str:
+    """Return what people call the domains of a topology key, such as "zones"."""
+    word = topology_word(topology_key)
+    return word if word == topology_key else f"{word}s"
+
+
+def _describe_avoided_pods(
+    cause: neighbours.PodAntiAffinityConflict, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
+    """Describe the pods that the anti-affinity avoids, by name if they share one workload."""
+    pod_keys = {other.pod for other in group.causes.values() if isinstance(other, type(cause))}
+    views = filter(None, map(evidence.cluster.find, pod_keys))
+    controller_by_workload = {
+        evidence.workload_of(view.pod): view.pod.metadata.controller for view in views
+    }
+    if len(controller_by_workload) != 1:
+        return _in_domain(cause.topology_key, "a pod that its anti-affinity avoids")
+    workload, controller = controller_by_workload.popitem()
+    avoided = f"a pod of {workload}" if controller else workload
+    return _in_domain(cause.topology_key, f"{avoided}, which its anti-affinity avoids")
+
+
+def _describe_resource(
+    cause: room.InsufficientResource, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
+    unit = evidence.unit(cause.resource)
+    if group.stage is FunnelStage.HARDWARE:
+        return _have(f"no {cause.resource}")
+    causes = (other for other in group.causes.values() if isinstance(other, InsufficientResource))
+    are_all_too_small = all(other.requested > other.allocatable for other in causes)
+    free = "" if are_all_too_small else " free"
+    return _have(f"too {'few' if unit.is_gpu else 'little'}{free} {unit.noun}")
+
+
+def _describe_other_cause(cause: Cause, group: RejectionGroup, evidence: Evidence) -> Predicate:
+    """Describe a cause that has no phrase of its own, with the cause's short label."""
+    reason = cause.describe_lack() if isinstance(cause, SnapshotLacks) else cause.subject()
+    if group.stage is FunnelStage.UNKNOWN:
+        return Predicate("could", f"not be checked: {reason}", has_colon=True)
+    return _cannot(f"take it: {reason}", has_colon=True)
+
+
+def _describe_unreachable_volume(
+    cause: claims.ClaimCause, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
+    return _cannot(f"reach the volume of claim {evidence.name(cause.claim)}")
+
+
+def _describe_storage(
+    cause: claims.StorageExhausted, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
+    # A CSI driver publishes its free storage in CSIStorageCapacity objects.
+    has_capacities = any(getattr(other, "capacities", 0) for other in group.causes.values())
+    amount = "too little free" if has_capacities else "no published"
+    return _have(f"{amount} storage of class {cause.storage_class}")
+
+
+_PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] = {
+    # Labels, taints and the state of nodes
+    placement.ExcludedByPreFilter: lambda *_: _are("excluded, as it is tied to another node"),
+    placement.NodeAffinityMismatch: _describe_labels,
+    placement.EnforcedAffinityMismatch: lambda *_: _do("not match the scheduler's addedAffinity"),
+    placement.FeatureNotDeclared: lambda cause, *_: _lack(
+        f"the kubelet feature {join_few_names(cause.features)}"
+    ),
+    placement.UntoleratedTaint: _describe_taint,
+    placement.NodeCordoned: lambda *_: _are("cordoned"),
+    # Volumes
+    claims.VolumeOutOfReach: _describe_unreachable_volume,
+    claims.VolumeInOtherZone: _describe_unreachable_volume,
+    claims.NoVolumeToBind: lambda cause, _, evidence: _have(
+        f"no volume for claim {evidence.name(cause.claim)}"
+    ),
+    claims.ProvisionedElsewhere: lambda cause, _, evidence: _are(
+        f"not the node chosen for claim {evidence.name(cause.claim)}"
+    ),
+    claims.TopologyNotAllowed: lambda cause, *_: _are(
+        f"outside the allowedTopologies of class {cause.storage_class}"
+    ),
+    claims.StorageExhausted: _describe_storage,
+    room.VolumeLimitReached: lambda cause, *_: _are(f"at the volume limit of {cause.driver}"),
+    room.DriverNotInstalled: lambda cause, *_: _lack(f"the driver {join_few_names(cause.drivers)}"),
+    room.ClaimInUse: lambda cause, _, evidence: _cannot(
+        f"get claim {evidence.name(cause.claim)}, which another pod uses"
+    ),
+    room.DiskInUse: lambda cause, *_: _have(f"{cause.disk} in use"),
+    # Other pods
+    neighbours.SpreadLabelMissing: lambda cause, *_: _lack(
+        f"the label {cause.topology_key} for its spread rule"
+    ),
+    neighbours.AffinityLabelMissing: lambda cause, *_: _lack(
+        f"the label {cause.topology_key} for its pod affinity"
+    ),
+    neighbours.PodAffinityNotMet: lambda cause, *_: _in_domain(
+        cause.topology_key, "no pod that its affinity requires"
+    ),
+    neighbours.PodAntiAffinityConflict: _describe_avoided_pods,
+    neighbours.RepelledByPod: lambda cause, *_: _in_domain(
+        cause.topology_key, "a pod whose anti-affinity repels it"
+    ),
+    neighbours.SkewTooLarge: lambda cause, *_: Predicate(
+        "would", f"make the spread over {_plural_of_domain(cause.topology_key)} too uneven"
+    ),
+    room.HostPortTaken: lambda cause, *_: _have(f"host port {cause.port} in use"),
+    # kube-scheduler 1.11
+    legacy.UnhealthyNode: lambda cause, *_: _have(
+        f"the condition {cause.condition}={cause.status}"
+    ),
+    legacy.LabelNotAsInPolicy: lambda cause, *_: Predicate(
+        "lack" if cause.required else "have", f"the label {cause.label}, against the policy"
+    ),
+    legacy.ServiceElsewhere: lambda cause, *_: _lack(
+        f"{join_few_names(['='.join(label) for label in cause.labels])}, "
+        "which its Service is tied to"
+    ),
+    # Devices
+    TOO_FEW_DEVICES: lambda _, group, __: _have(
+        "no suitable devices" if group.stage is FunnelStage.HARDWARE else "too few free devices"
+    ),
+    SEARCH_TOO_LONG: lambda *_: _have("devices that take too long to search"),
+    DEVICES_ELSEWHERE: lambda cause, _, evidence: _cannot(
+        f"reach the devices of claim {evidence.name(cause.claim)}"
+        + (f", shared with {evidence.name(cause.pods[0])}" if cause.pods else "")
+    ),
+    DEVICE_CLAIM_CAUSE: lambda cause, _, evidence: _cannot(
+        f"use claim {evidence.name(cause.claim)}"
+    ),
+    RESOURCE_NOT_OFFERED: lambda cause, *_: _do(f"not offer {cause.resource}"),
+    # Capacity
+    room.InsufficientResource: _describe_resource,
+    room.TooManyPods: lambda *_: _have("no free pod slot"),
+    Cause: _describe_other_cause,
+}
+"""For each type of cause, the function that says what is wrong with the nodes."""

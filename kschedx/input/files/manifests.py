@@ -1,0 +1,522 @@
+"""Manifests that are to be applied, such as the output of `helm template` or `kustomize build`.
+
+`Manifests` is the input of a question such as "what happens if I apply this?": the objects, their
+hooks, and what could not be read. `read_manifests` and `manifests_of` make it from files.
+
+A *plain* manifest can be applied as it is. A chart, a kustomization or a file with Flux's
+${VARIABLES} must be *rendered* first, which this module does not do: it lists them in
+`Manifests.unrendered`, and accepts objects that were rendered elsewhere.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, Final
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.words import format_count, join_names, printable
+from kschedx.input.files.decode import read_document
+from kschedx.input.files.duplicates import describe_replaced
+from kschedx.input.files.gitops_objects import GITOPS_KINDS, GitOpsObject
+from kschedx.input.files.hooks import Hook, HookRules
+from kschedx.input.files.limits import DEFAULT_MAX_BYTES
+from kschedx.input.files.manifest import Manifest, ManifestKey
+from kschedx.input.files.manifest_builder import (
+    DECRYPT_IT_YOURSELF,
+    RENDER_IT_YOURSELF,
+    ManifestBuilder,
+    SkippedInput,
+    strip_server_fields,
+)
+from kschedx.input.files.old_versions import to_current_version
+from kschedx.input.files.other_resources import OtherResource, ReplicaRange
+from kschedx.input.files.sources import (
+    ENCRYPTED,
+    STDIN_NAME,
+    Document,
+    IsExcluded,
+    OnRead,
+    load_documents,
+)
+from kschedx.input.files.unrendered import (
+    KEY_OF_VARIABLE,
+    VARIABLE,
+    WITH_VARIABLES,
+    Unrendered,
+    split_plain_and_unrendered,
+    tool_for,
+)
+from kschedx.model.api.convert import WrongTypeError, convert
+from kschedx.model.api.core import ServiceAccount
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.lease import Lease
+from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
+from kschedx.model.api.optional import QUEUE_LABEL, VOLCANO_JOB
+from kschedx.model.api.other_object import OtherObject
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.ecosystem.deploy_tools import ARGO_CD_HOOKS, DeployTool
+from kschedx.model.snapshot.admission.unread_fields import with_unread_fields
+from kschedx.model.snapshot.custom_resources import CustomResource
+from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
+from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
+
+if TYPE_CHECKING:
+    from kschedx.model.api.volcano import VolcanoJob
+
+
+class Deployer(Record):
+    """The release, application or kustomization that deploys an object, and how it does that."""
+
+    name: str
+    tool: DeployTool | None = None
+    """The tool, if an object such as an Argo CD Application names it; None if any may deploy."""
+    has_waves: bool = True
+    """Whether the objects may be ordered by the sync waves of Argo CD."""
+    creates_namespace: bool = True
+    """Whether the deploy may create a namespace that is missing."""
+    is_server_side: bool = False
+    """Whether the objects are known to be applied server-side."""
+    kept_fields: tuple[str, ...] = ()
+    """The fields that the deploy leaves as the cluster has them, such as "spec.replicas"."""
+    options_at_pruning: tuple[str, ...] = ()
+    """The sync options that the Argo CD Application has after the change.
+
+    This is set only for the manifests from before the change, whose objects may get pruned.
+    """
+
+
+_KINDS_WITH_PODS: Final = "|".join(
+    (*WORKLOADS_BY_NAME, r"\w+Set", "CronJob", "Kustomization", "Pod")
+)
+_KIND_WITH_PODS_FIELD: Final = lazy_compile(
+    rf"""kind["']?: *["']?({_KINDS_WITH_PODS})\b""".encode()
+)
+"""Matches the `kind` field of an object that may lead to pods, in YAML or JSON."""
+_MANIFEST_KEY: Final = lazy_compile(rb"""\b(apiVersion|kind)["']?\s*:""")
+
+
+class Manifests(Record, dict=True):
+    """Objects to be applied, as they are written: without defaults or admission."""
+
+    written: Snapshot = field(default_factory=Snapshot)
+    """All objects of the kinds that kschedx reads, including hooks, with their sources."""
+    custom: tuple[OtherResource, ...] = ()
+    """Custom resources of unknown kinds that make pods or scale a workload."""
+    notes: tuple[str, ...] = ()
+    unrendered: tuple[Unrendered, ...] = ()
+    """Folders whose manifests are not known until a tool renders them."""
+    unread: tuple[SkippedInput, ...] = ()
+    """Objects and files that were skipped although they may create pods."""
+    hook_rules: HookRules = field(default_factory=HookRules)
+    texts: Mapping[str, bytes] = field(default_factory=dict)
+    """The raw content of each file, by file name. Findings quote the faulty line from it."""
+    rendered: Mapping[str, bytes] = field(default_factory=dict)
+    """The objects that kschedx has rendered as JSON, by the name of the file that each is from."""
+    stdin_as: str = ""
+    """The file name to report for objects read from standard input (--stdin-filename), or empty."""
+    as_read: Manifests | None = None
+    """These manifests with their real line numbers, before `stdin_as` replaced them.
+
+    None if `stdin_as` is not set.
+    """
+    service_accounts: tuple[ServiceAccount, ...] = ()
+    documents: Mapping[ManifestKey, Manifest] = field(default_factory=dict)
+    """The objects of all kinds with all their fields, in their order."""
+    has_malformed: bool = False
+    """Whether an object has a value of a wrong type. It is in `documents`, but not in `written`."""
+    deployers: Mapping[ManifestKey, Deployer] = field(default_factory=dict)
+    """The release or application that deploys each object that kschedx has rendered."""
+    has_conflicting_folders: bool = False
+    """Whether plain files of two folders define one object differently, as two environments do."""
+    rendered_gitops_objects: tuple[GitOpsObject, ...] = ()
+    """The objects of Argo CD and Flux of a repository. `documents` has only the plain ones."""
+
+    @property
+    def gitops_objects(self) -> list[GitOpsObject]:
+        """The objects of Argo CD and Flux. Each is listed once, in the best known form."""
+        rendered = {item.identity for item in self.rendered_gitops_objects}
+        plain = (
+            GitOpsObject(
+                manifest.kind,
+                manifest.item.namespace,
+                manifest.item.name,
+                manifest.value,
+                manifest.source,
+                self.texts.get(manifest.source.file, b""),
+            )
+            for manifest in self.documents.values()
+            if (manifest.api_version.partition("/")[0], manifest.kind) in GITOPS_KINDS
+        )
+        return [
+            *self.rendered_gitops_objects,
+            *(item for item in plain if item.identity not in rendered),
+        ]
+
+    def with_values(self, values: Mapping[ManifestKey, dict[str, Any]]) -> Manifests:
+        """Return a copy in which some objects have new contents. Their metadata stays the same."""
+        changed = {key: replace(self.documents[key], value=value) for key, value in values.items()}
+        items = []
+        for old in self.items:
+            if (new := changed.get((old.kind_name, old.namespace, old.name))) is not None:
+                item = convert(to_current_version(new.api_version, new.kind, new.value), type(old))
+                items.append(with_unread_fields(replace(item, metadata=old.metadata), new.value))
+        # An object that was malformed has no typed version to update, so read the others anew.
+        updated_keys = {(updated.kind_name, updated.namespace, updated.name) for updated in items}
+        for key in changed.keys() - updated_keys:
+            manifest = changed[key]
+            content = json.dumps(manifest.value, default=str).encode()
+            document = Document(manifest.source.file, content)
+            items += _build_manifests(
+                [document], manifest.item.namespace, keeps_malformed=True
+            ).items
+        written = self.written.with_objects(map(strip_server_fields, items))
+        return replace(self, written=written, documents={**self.documents, **changed})
+
+    def deployer(self, key: ManifestKey) -> Deployer:
+        """Return what deploys an object. Each folder of plain files counts as one deployer."""
+        kind, namespace, name = key
+        kind_without_group = kind.partition(".")[0]
+        if known := self.deployers.get((kind_without_group, namespace, name)):
+            return known
+        manifest = self.documents.get(key)
+        folder = manifest.source.file.rpartition("/")[0] if manifest else ""
+        return Deployer(folder)
+
+    def wave(self, key: ManifestKey) -> tuple[int, int]:
+        """Return the phase and the sync wave of an object; (0, 0) unless Argo CD may deploy it."""
+        manifest = self.documents.get(key)
+        rules = self.hook_rules
+        if manifest is None or ARGO_CD_HOOKS not in rules.deploy_tool.hooks:
+            return 0, 0
+        has_waves = self.deployer(key).has_waves
+        return (rules.phase(manifest.item), rules.order(manifest.item)) if has_waves else (0, 0)
+
+    @property
+    def items(self) -> Iterator[Object]:
+        """All objects in `written`, of all kinds."""
+        return (item for by_key in self.written.objects.values() for item in by_key.values())
+
+    @cached_property
+    def objects(self) -> Snapshot:
+        """The objects that are applied together. Hooks, CronJobs and autoscalers are left out."""
+        left_out = {HorizontalPodAutoscaler, CronJob, Lease, OtherObject}
+        objects: dict[type[Object], dict[str, Object]] = {}
+        for kind, by_key in self.written.objects.items():
+            if kind not in left_out:
+                objects[kind] = {
+                    key: item
+                    for key, item in by_key.items()
+                    if self.hook_rules.is_applied_normally(item)
+                }
+        return Snapshot(objects, sources=self.written.sources, originals=self.written.originals)
+
+    @cached_property
+    def hooks(self) -> tuple[Hook, ...]:
+        """Hook Jobs and pods that run before or after the other manifests, in order."""
+        return tuple(self.hook_rules.hooks(self.items))
+
+    @property
+    def cron_jobs(self) -> tuple[CronJob, ...]:
+        return tuple(
+            filter(self.hook_rules.is_applied_normally, self.written.all(CronJob).values())
+        )
+
+    @property
+    def replica_ranges(self) -> tuple[ReplicaRange, ...]:
+        """Replica limits from HorizontalPodAutoscalers and KEDA ScaledObjects."""
+        scalers = filter(
+            self.hook_rules.is_applied_normally, self.written.all(HorizontalPodAutoscaler).values()
+        )
+        ranges = (
+            *(ReplicaRange.of(scaler, self.source(scaler)) for scaler in scalers),
+            *(resource.replica_range for resource in self.custom),
+        )
+        return tuple(filter(None, ranges))
+
+    @property
+    def skipped_notes(self) -> tuple[str, ...]:
+        """Notes about input that was not read, and about hooks that do not run."""
+        names = [
+            f"{item.kind_name} {item.name} ({', '.join(self.hook_rules.events(item))})"
+            for item in self.items
+            if not self.hook_rules.is_deployed(item)
+        ]
+        note = (
+            f"skipped {format_count(len(names), 'hook')} that this change does not run: "
+            f"{join_names(names)}"
+        )
+        return (*self.notes, printable(note)) if names else self.notes
+
+    @property
+    def nothing_to_check(self) -> bool:
+        """Whether the manifests have no workload, pod, hook or PodDisruptionBudget to check."""
+        objects = (item for items in self.objects.objects.values() for item in items.values())
+        has_active_cron_job = any(not cron_job.spec.suspend for cron_job in self.cron_jobs)
+        has_kueue_job = any(QUEUE_LABEL in resource.labels for resource in self.custom)
+        if has_active_cron_job or has_kueue_job or self.hooks or self.has_malformed:
+            return False
+        checked_types = (Workload, Pod, PodDisruptionBudget, VOLCANO_JOB.if_loaded, CustomResource)
+        return not any(isinstance(item, checked_types) for item in objects)
+
+    def with_stdin_as(self, file: str) -> Manifests:
+        """Return a copy in which the objects from standard input appear to come from `file`.
+
+        They all point to line 1, because the lines of `file` do not match those of the input.
+        """
+
+        def move_source(source: Source) -> Source:
+            return Source(file, 1, 1) if source.file == STDIN_NAME else source
+
+        sources = {key: move_source(source) for key, source in self.written.sources.items()}
+        custom = tuple(replace(item, source=move_source(item.source)) for item in self.custom)
+        moved_documents = {
+            manifest_key: replace(manifest, source=move_source(manifest.source))
+            for manifest_key, manifest in self.documents.items()
+        }
+        written = replace(self.written, sources=sources)
+        return replace(
+            self,
+            written=written,
+            custom=custom,
+            documents=moved_documents,
+            stdin_as=file,
+            as_read=self,
+        )
+
+    def new_volcano_jobs(self, cluster: Snapshot) -> list[VolcanoJob]:
+        """Return the Volcano jobs that the cluster does not have yet."""
+        kind = VOLCANO_JOB.if_loaded
+        return [job for key, job in self.objects.all(kind).items() if key not in cluster.all(kind)]
+
+    def source(self, item: Object) -> Source | None:
+        """Return the file and line of an object, or None if it is not in these manifests."""
+        return self.written.sources.get((type(item), key_of(item)))
+
+
+def manifest_documents(
+    paths: Iterable[str],
+    max_bytes: int = DEFAULT_MAX_BYTES,
+    on_read: OnRead = lambda _: None,
+    *,
+    allow_empty: bool = False,
+    is_excluded: IsExcluded = lambda _: False,
+) -> Iterator[Document]:
+    """Yield the documents in files, folders or standard input ("-"). Raises KschedxError.
+
+    `max_bytes` is described in `sources.load_documents`. `allow_empty` accepts empty files and
+    folders.
+    """
+    for path in paths:
+        try:
+            all_documents = load_documents(
+                path, max_bytes, manifests=True, on_read=on_read, is_excluded=is_excluded
+            )
+            for document in all_documents:
+                # Without `allow_empty`, an empty file is passed on, so that reading it fails. A
+                # document with a `skip_reason` is empty too, but says why its file was not read.
+                if document.skip_reason or document.content.strip() or not allow_empty:
+                    yield document
+        except KschedxError as error:
+            if not allow_empty or error.code != "empty-folder":
+                raise
+
+
+def read_manifests(
+    paths: Sequence[str],
+    namespace: str | None = None,
+    max_bytes: int = DEFAULT_MAX_BYTES,
+    on_read: OnRead = lambda _: None,
+) -> Manifests:
+    """Read manifests from files, folders or standard input, without rendering any."""
+    return manifests_of(manifest_documents(paths, max_bytes, on_read), namespace)
+
+
+def manifests_of(
+    files: Iterable[Document],
+    namespace: str | None,
+    rendered: Sequence[Document] = (),
+    *,
+    skip_others: bool = False,
+    keeps_malformed: bool = False,
+) -> Manifests:
+    """Read the manifests in `files`. `namespace` is the default for objects without one.
+
+    If an object occurs twice, the later one is used, and a different earlier one is listed in
+    `Manifests.unread`. Each of `rendered` is one object as JSON, under the name of the file that it
+    was rendered from.
+
+    Raises KschedxError, with the location, for unreadable input, unrendered templates and patches.
+    With `skip_others`, patches and files that are not plain manifests are skipped instead. With
+    `keeps_malformed`, an object with a value of a wrong type is kept, in `Manifests.documents`
+    only.
+    """
+    plain: list[Document] = []
+    skipped: list[Document] = []
+    unread: list[SkippedInput] = []
+    for document in files:
+        if document.skip_reason:
+            is_encrypted_file = document.skip_reason == ENCRYPTED  # the others are links
+            remedy = DECRYPT_IT_YOURSELF if is_encrypted_file else "replace the link by its file"
+            unread.append(_unread_file(document, document.skip_reason, remedy))
+        elif skip_others:
+            # Treat the file like one that was found in a folder, where anything may occur.
+            discovered = replace(document, discovered=True)
+            if _is_plain(discovered):
+                plain.append(discovered)
+            else:
+                skipped.append(discovered)
+        elif _is_foreign(document):
+            skipped.append(document)
+        else:
+            plain.append(document)
+    manifests = _build_manifests(
+        plain, namespace, rendered, skips_patches=skip_others, keeps_malformed=keeps_malformed
+    )
+    notes = manifests.notes
+    if skipped:
+        names = join_names([document.name for document in skipped])
+        notes = (*notes, printable(f"skipped files that are not plain manifests: {names}"))
+    for document in skipped:
+        if mentions_kind_with_pods(document.content) or _needs_variables(document):
+            unread.append(_unread_file(document, "it must be rendered first", RENDER_IT_YOURSELF))
+    return replace(manifests, notes=notes, unread=(*manifests.unread, *unread))
+
+
+def _unread_file(document: Document, why: str, remedy: str) -> SkippedInput:
+    return SkippedInput("file", "", document.name, Source(document.name, 1, 1), why, remedy)
+
+
+def mentions_kind_with_pods(text: bytes) -> bool:
+    """Return whether a text names a kind that has pods."""
+    return bool(_KIND_WITH_PODS_FIELD.search(text))
+
+
+def is_manifest(text: bytes) -> bool:
+    """Return whether a text is meant to hold Kubernetes objects, even if it is not valid."""
+    keys = {match[1] for match in _MANIFEST_KEY.finditer(text)}
+    has_api_version_and_kind = len(keys) > 1
+    return has_api_version_and_kind or mentions_kind_with_pods(text)
+
+
+def _is_plain(document: Document) -> bool:
+    """Return whether the document is a plain manifest, rather than a template or other file.
+
+    An invalid manifest counts as plain, so that its error is reported.
+    """
+    if b"kind" not in document.content:
+        return False
+    plain, _ = split_plain_and_unrendered([document])
+    if not plain:  # It is a kustomization.yaml or a Chart.yaml.
+        return False
+    if (error := find_read_error(document)) is None:
+        return True
+    is_template = error.code == "template-not-rendered" or b"{{" in document.content
+    is_patch = error.code == "no-name"  # a patch of kustomize need not name its object
+    return not (is_template or is_patch or _is_foreign(document) or _needs_variables(document))
+
+
+def _is_foreign(document: Document) -> bool:
+    """Return whether a file that was found in a folder is unreadable and no manifest at all.
+
+    Such a file belongs to another tool, and is skipped instead of being an error.
+    """
+    if not document.discovered or is_manifest(document.content):
+        return False
+    # `tool_for` is true for a file such as kustomization.yaml or Chart.yaml, which is not foreign.
+    return not tool_for(document.name) and find_read_error(document) is not None
+
+
+@lru_cache(maxsize=256)  # The same file is checked several times, and again for --base.
+def find_read_error(document: Document, *, skips_patches: bool = True) -> KschedxError | None:
+    """Return why the document cannot be read; None if it can."""
+    try:
+        read_document(document, ManifestBuilder(DEFAULT_NAMESPACE, skips_patches=skips_patches))
+    except KschedxError as error:
+        return error
+    return None
+
+
+def _needs_variables(document: Document) -> bool:
+    """Return whether a document is unreadable because of a Flux variable such as ${SIZE}."""
+    text = document.content.decode(errors="replace")
+    if not VARIABLE.search(text):
+        return False
+    error = find_read_error(document)
+    if error is None:
+        return False
+    # A variable is to blame if it is in the faulty field, or if a dummy value removes the error.
+    keys_with_variables = tuple(match[1] for match in KEY_OF_VARIABLE.finditer(text))
+    faulty_path = error.__cause__.path if isinstance(error.__cause__, WrongTypeError) else ""
+    filled = replace(document, content=VARIABLE.sub("1", text).encode())
+    return faulty_path.endswith(keys_with_variables) or find_read_error(filled) is None
+
+
+def parse_manifests(text: str, namespace: str | None = None) -> Manifests:
+    """Parse manifests from a string of YAML or JSON."""
+    return _build_manifests([Document("manifests", text.encode())], namespace)
+
+
+def _build_manifests(
+    files: Iterable[Document],
+    namespace: str | None,
+    rendered: Sequence[Document] = (),
+    *,
+    skips_patches: bool = False,
+    keeps_malformed: bool = False,
+) -> Manifests:
+    """Read the plain manifests among the documents, and then those in `rendered`."""
+    builder = ManifestBuilder(namespace or DEFAULT_NAMESPACE, skips_patches=skips_patches)
+    builder.keeps_malformed = keeps_malformed
+    plain, unrendered = split_plain_and_unrendered(files)
+    for document in plain:
+        try:
+            read_document(document, builder)
+        except KschedxError:
+            if not _needs_variables(document):
+                raise
+            # Start again without any of the files that need variables, and list these instead.
+            with_variables = [file for file in plain if _needs_variables(file)]
+            rest = (file for file in plain if file not in with_variables)
+            manifests = _build_manifests(
+                rest,
+                namespace,
+                rendered,
+                skips_patches=skips_patches,
+                keeps_malformed=keeps_malformed,
+            )
+            for file in with_variables:
+                unrendered.append(Unrendered(WITH_VARIABLES, file.name, Source(file.name, 1, 1)))
+            return replace(manifests, unrendered=tuple(unrendered))
+    rendered_by_file: dict[str, list[bytes]] = {}
+    builder.is_rendered = True
+    for document in rendered:
+        read_document(document, builder)
+        rendered_by_file.setdefault(document.name, []).append(document.content.lstrip())
+    written = builder.snapshot()
+    replaced = describe_replaced(builder.duplicates)
+    return Manifests(
+        written,
+        custom=tuple(builder.custom.values()),
+        notes=tuple(note for note in written.notes if note not in written.warnings),
+        unrendered=tuple(unrendered),
+        unread=(
+            *builder.patches,
+            *(
+                SkippedInput("part of file", "", source.file, source, why, "check that file alone")
+                for source, why in replaced
+            ),
+        ),
+        texts={document.name: document.content for document in plain},
+        rendered={name: b"\n".join(parts) for name, parts in rendered_by_file.items()},
+        service_accounts=tuple(builder.accounts),
+        documents=builder.documents,
+        has_malformed=builder.has_malformed,
+        has_conflicting_folders=any(duplicate.spans_folders for duplicate in builder.duplicates),
+    )

@@ -1,0 +1,214 @@
+"""Saving of a Snapshot, the objects of a cluster at one moment, as a List that kubectl can read.
+
+This is the file of `kschedx snapshot`, which a user may share with others. So `trim_snapshot` keeps
+only the fields on an allow-list: those that affect scheduling. `encode_snapshot` turns the result
+into JSON, and `write_snapshot_file` stores that.
+"""
+
+from __future__ import annotations
+
+import gzip
+import os
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import IO, Final
+
+import msgspec
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.words import printable_json
+from kschedx.input.files import tables
+from kschedx.input.redact import public_words
+from kschedx.model.api.node import Node, shorten_image_digest
+from kschedx.model.api.storage import StorageClass
+from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.allow_list import (
+    Rewriter,
+    apply_allow_list,
+    apply_allow_list_with_messages,
+)
+from kschedx.model.snapshot.snapshot import (
+    ASKED,
+    COMPLETE,
+    HISTORY,
+    LACKS_PODS,
+    LACKS_WARNINGS,
+    REDACTED,
+    SWITCHES,
+    TAKEN_AT,
+    UNREAD,
+    VERSION,
+    Snapshot,
+)
+from kschedx.model.snapshot.texts import TextCategory
+
+LARGE_PODS: Final = 10_000
+"""Number of pods above which a snapshot is saved in the compact table format."""
+
+
+def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapshot:
+    """Return the snapshot with only the data that the allow-list permits saving.
+
+    With `with_messages`, the messages of events and conditions are kept too.
+    """
+    trim = apply_allow_list_with_messages if with_messages else apply_allow_list
+    if not snapshot.may_lack_fields:  # it does not come from a saved file itself
+        # In a saved file, a missing allowVolumeExpansion means "unknown", because older files lack
+        # the field. So write an explicit false where it is known to be unset.
+        snapshot = snapshot.with_objects(
+            replace(item, allow_volume_expansion=bool(item.allow_volume_expansion))
+            for item in snapshot.all(StorageClass).values()
+        )
+    return Snapshot(
+        objects={
+            kind: {key: trim(item) for key, item in items.items()}
+            for kind, items in snapshot.objects.items()
+        },
+        complete=snapshot.complete,
+        unread=snapshot.unread & {kind.name for kind in kinds.ALL},
+        not_asked=snapshot.not_asked,
+        may_lack_fields=True,
+        lacks_switches=snapshot.lacks_switches,
+        lacks_history=True,  # the allow-list drops the times and values of recent changes
+        lacks_pods=snapshot.lacks_pods,
+        lacks_warnings=snapshot.lacks_warnings,
+        version=_matching_prefix(public_words.VERSION, snapshot.version),
+        taken_at=_matching_prefix(public_words.TIME, snapshot.taken_at),
+    )
+
+
+def _matching_prefix(pattern: re.Pattern[str], text: str | None) -> str | None:
+    """Return the prefix of `text` that matches the pattern, or None if there is no match.
+
+    The remaining text is dropped, because it could contain anything.
+    """
+    match = pattern.match(text or "")
+    return match and match.group()
+
+
+def encode_snapshot(
+    snapshot: Snapshot, *, redacted: bool = False, with_tables: bool = False
+) -> Iterator[bytes]:
+    """Yield the snapshot file in chunks, one item per line. Equal snapshots give equal bytes.
+
+    `redacted` marks the file as having pseudonyms in place of names. With `with_tables`, pods and
+    nodes are written in the compact format of `tables.py`.
+    """
+    asked = {kind.name for kind in kinds.ADD_ONS} - snapshot.not_asked
+    optional_annotations = {
+        # UNREAD is written even if it is empty: it shows that kschedx has saved the file, and so
+        # that the objects have only some of their fields.
+        UNREAD: ",".join(sorted(snapshot.unread)),
+        VERSION: snapshot.version or None,
+        TAKEN_AT: snapshot.taken_at or None,
+        COMPLETE: "true" if snapshot.complete else None,
+        ASKED: ",".join(sorted(asked)) if snapshot.complete else None,
+        LACKS_PODS: "true" if snapshot.lacks_pods else None,
+        LACKS_WARNINGS: "true" if snapshot.lacks_warnings else None,
+        SWITCHES: None if snapshot.lacks_switches else "true",
+        HISTORY: None if snapshot.lacks_history else "true",
+        REDACTED: "true" if redacted else None,
+    }
+    annotations = {key: value for key, value in optional_annotations.items() if value is not None}
+    encoded = msgspec.json.encode(annotations)
+    yield b'{"apiVersion":"v1","kind":"List","metadata":{"annotations":%s},"items":[' % encoded
+    separator = b"\n"
+    for text in _encode_items(snapshot, with_tables=with_tables):
+        # The file may be printed, so escape the characters that a terminal would not show.
+        is_printable = text.isascii() and b"\x7f" not in text
+        yield separator + (text if is_printable else printable_json(text.decode()).encode())
+        separator = b",\n"
+    yield b"\n]}\n"
+
+
+def _encode_items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
+    """Yield the JSON of each item of the List."""
+    encode = msgspec.json.Encoder().encode
+    for kind in kinds.ALL:
+        items = snapshot.all(kind.type).values()
+        if with_tables and items and kind in tables.KINDS.values():
+            yield tables.encode_table(kind, items)
+        else:
+            # API types have no apiVersion and kind, so `head` replaces each object's first "{".
+            head = f'{{"apiVersion":"{kind.api_version}","kind":"{kind.kind}",'.encode()
+            yield from (head + encode(item)[1:] for item in items)
+
+
+def with_short_digests(snapshot: Snapshot) -> Snapshot:
+    """Shorten the image digests in the status of nodes, to make the saved file smaller.
+
+    Digests do not compress, so they would otherwise make up most of a compressed file. An image
+    keeps its full digest if a pod or workload uses the image. It also keeps it if shortening would
+    give two images the same name.
+    """
+    used: set[str] = set()
+
+    def record_use(image: str) -> str:
+        used.add(image)
+        return image
+
+    # A Rewriter visits every image name in an object. Here it only collects them.
+    record_images = Rewriter({TextCategory.IMAGE: record_use})
+    for kind, items in snapshot.objects.items():
+        if kind is not Node:
+            for item in items.values():
+                record_images(item)
+    nodes = snapshot.all(Node).values()
+    names = used.union(*(image.names for node in nodes for image in node.status.images))
+    short_names = {name: shorten_image_digest(name) for name in names}
+    short_name_counts = Counter(short_names.values())
+
+    def shorten(name: str) -> str:
+        is_ambiguous = short_name_counts[short_names[name]] > 1
+        return name if name in used or is_ambiguous else short_names[name]
+
+    return snapshot.with_objects(map(Rewriter({TextCategory.IMAGE: shorten}), nodes))
+
+
+def write_snapshot_file(parts: Iterable[bytes], path: Path) -> int:
+    """Write a file atomically, compressed if its name ends in .gz, and return its size.
+
+    Raises KschedxError if it cannot be written.
+    """
+    compress = path.suffix == ".gz"
+    try:
+        target = path.resolve()
+        if target.is_dir():
+            raise KschedxError("not-written", f"{path}: is a folder")
+        if target.exists() and not target.is_file():  # a pipe or a device
+            with target.open("wb") as stream:
+                return _write_to_stream(parts, stream, compress=compress)
+        return _replace_file(parts, target, compress=compress)
+    except OSError as error:
+        reason = (error.strerror or str(error)).lower()
+        raise KschedxError("not-written", f"{path}: cannot be written: {reason}") from error
+
+
+def _replace_file(parts: Iterable[bytes], target: Path, *, compress: bool) -> int:
+    """Write a temporary file in the same folder, rename it to `target`, and return its size."""
+    temporary = target.with_name(f".{target.name}.{os.getpid()}.part")
+    mode = target.stat().st_mode & 0o777 if target.exists() else 0o666
+    try:
+        descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode)
+        with os.fdopen(descriptor, "wb") as stream:
+            _write_to_stream(parts, stream, compress=compress)
+            stream.flush()
+            os.fsync(stream.fileno())
+        size = temporary.stat().st_size
+        temporary.replace(target)
+    except BaseException:
+        temporary.unlink(missing_ok=True)
+        raise
+    return size
+
+
+def _write_to_stream(parts: Iterable[bytes], stream: IO[bytes], *, compress: bool) -> int:
+    """Write the parts to a stream, and return their size before compression."""
+    if not compress:
+        return sum(map(stream.write, parts))
+    # Without a time stamp: equal snapshots give equal bytes.
+    with gzip.GzipFile(filename="", mode="wb", fileobj=stream, mtime=0) as packed:
+        return sum(map(packed.write, parts))

@@ -1,0 +1,463 @@
+"""The connection to a live cluster: TLS, proxies, and error messages that contain no secrets.
+
+`ClusterConnection` sends single requests to the API server of `target`, the server and user that
+were chosen from the kubeconfig. Every request but GET goes through `ClusterConnection.dry_run`, and
+so changes nothing.
+
+The official Kubernetes client makes the connections. It loads slowly, so it is imported only when a
+connection is needed.
+"""
+
+from __future__ import annotations
+
+import base64
+import math
+import os
+import ssl
+import sys
+import tempfile
+from collections.abc import Collection, Generator, Iterable, Iterator, Mapping
+from contextlib import suppress
+from functools import partial
+from http import HTTPStatus
+from importlib.util import find_spec, module_from_spec
+from itertools import islice
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, Literal
+from urllib.parse import SplitResult, unquote, urlencode, urljoin, urlsplit
+
+from kschedx import __version__
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
+from kschedx.input.files.parts import PART_BYTES
+from kschedx.input.live.credentials import Login
+from kschedx.input.live.kubeconfig import ClusterEntry, ResolvedContext
+from kschedx.input.live.proxies import DEFAULT_PORTS, proxy_for
+
+if TYPE_CHECKING:
+    from kubernetes.client.rest import RESTClientObject
+    from urllib3 import BaseHTTPResponse, HTTPHeaderDict
+
+CONNECTIONS: Final = 32
+"""The number of list requests that are sent to the API server in parallel.
+
+Most lists are short, so on a distant server their time is that of a round trip.
+"""
+MAX_ANSWER_BYTES: Final = 2**34
+"""Maximum size of one response. It can be large because long responses are streamed."""
+_PIECE_BYTES: Final = 64 << 10
+"""Size of each read. urllib3 waits for this many compressed bytes before it returns any."""
+_CONNECT_SECONDS: Final = 10.0
+_READ_SECONDS: Final = 60.0
+_MAX_REDIRECTS: Final = 10
+_SUCCESS: Final = (HTTPStatus.OK, HTTPStatus.CREATED)
+_CERTIFICATE_PROBLEM: Final = lazy_compile(r"certificate verify failed: ([^(]*)")
+_PEM_BLOCK: Final = lazy_compile(r"-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----")
+
+
+class HttpResponse(Record):
+    """The API server's response to one request."""
+
+    status: int
+    headers: Mapping[str, str]
+    body: bytes
+    more: Iterable[bytes] = ()
+    """The rest of a long body, streamed.
+
+    Iterating raises NoAnswerError if the connection breaks.
+    """
+
+
+class NoAnswerError(Exception):
+    """Error for a connection that failed or timed out. A retry may succeed."""
+
+    def __init__(self, problem: KschedxError, *, timed_out: bool = False) -> None:
+        super().__init__(problem.message)
+        self.problem = problem
+        """The error to show to the user if all retries fail."""
+        self.timed_out = timed_out
+
+
+class ClusterConnection:
+    """A connection to an API server. It holds credentials: never print its fields."""
+
+    def __init__(
+        self, target: ResolvedContext, login: Login, request_seconds: float | None = None
+    ) -> None:
+        """Set up the connection. Raises KschedxError for bad credentials, certificates or proxy."""
+        self.shown = target.shown
+        """Name of the cluster in messages, such as "context prod"."""
+        self._target = target
+        self._login = login
+        address = _parse_url(target.server.url, ("http", "https"))
+        if address is None:
+            raise KschedxError(
+                "kubeconfig-unusable", f"{self.shown}: the server's address is not valid"
+            )
+        self._address = address
+        proxy = _proxy(target, address)
+        # Phrases for error messages.
+        self._server_phrase = f"{self.shown}: the API server at {_without_user(self._address)}"
+        self._via_proxy = f" through the proxy at {_without_user(proxy)}" if proxy else ""
+        self._client: Any = _create_client(target, login, proxy)
+        self._timeouts = (request_seconds or _CONNECT_SECONDS, request_seconds or _READ_SECONDS)
+        """The timeouts for connecting and for reading. Infinity means no timeout."""
+
+    def __repr__(self) -> str:
+        return f"Cluster({self.shown})"
+
+    def close(self) -> None:
+        self._client.close()
+
+    def get(
+        self, path: str, *, accept: str = "application/json", seconds: float | None = None
+    ) -> HttpResponse:
+        """Send one GET request. If the body exceeds PART_BYTES, the rest is in `HttpResponse.more`.
+
+        `seconds` replaces the connection's timeouts for this request. Raises NoAnswerError if a
+        retry may succeed, otherwise KschedxError.
+        """
+        headers = self._headers(accept)
+        response = self._send_get(self._target.server.url + path, headers, seconds)
+        return self._read(response, headers)
+
+    def dry_run(
+        self,
+        method: Literal["POST", "PUT", "PATCH"],
+        path: str,
+        body: tuple[str, bytes],
+        query: Mapping[str, str],
+    ) -> HttpResponse:
+        """Send a write with dryRun=All, without retries. `body` is (content type, content).
+
+        A redirect is not followed, as it could drop the query and so make the write real. Raises
+        the same errors as `get`.
+        """
+        import urllib3
+
+        headers = self._headers("application/json")
+        content_type, content = body
+        headers["Content-Type"] = content_type
+        connect, read = (None if seconds == math.inf else seconds for seconds in self._timeouts)
+        try:
+            response = self._client.pool_manager.request(
+                method,
+                f"{self._target.server.url}{path}?{urlencode({**query, 'dryRun': 'All'})}",
+                body=content,
+                headers=headers,
+                timeout=urllib3.Timeout(connect=connect, read=read),
+                preload_content=False,
+                redirect=False,
+                retries=False,
+            )
+        except Exception as error:  # Hide any error: its text may contain the request.
+            raise self._no_answer_error(error) from None
+        return self._read(response, headers)
+
+    def _headers(self, accept: str) -> HTTPHeaderDict:
+        import urllib3
+
+        headers = urllib3.HTTPHeaderDict({"Accept": accept, "User-Agent": f"kschedx/{__version__}"})
+        if not self._target.server.disable_compression:
+            # Faster even on the same machine: the server sends plain text in many small pieces.
+            headers["Accept-Encoding"] = "gzip"
+        for name, value in self._login.headers():
+            headers.add(name, value)
+        return headers
+
+    def _read(self, response: BaseHTTPResponse, headers: HTTPHeaderDict) -> HttpResponse:
+        """Read the first block of a response to a request with `headers`, and stream the rest.
+
+        Raises KschedxError if the server has rejected the credentials.
+        """
+        more = self._blocks(response)
+        body = next(more, b"")
+        if response.status not in _SUCCESS:
+            more.close()
+            # Some proxies repeat the request in their error page, so blank the token.
+            for secret in headers.getlist("Authorization"):
+                body = body.replace(secret.partition(" ")[2].encode(), b"...")
+        if response.status == HTTPStatus.UNAUTHORIZED:
+            self._login.invalidate()
+            raise KschedxError(
+                "not-authenticated",
+                f"{self.shown}: the API server does not accept these credentials",
+                hint=self._login.hint,
+            )
+        return HttpResponse(response.status, dict(response.headers), body, more)
+
+    def _send_get(
+        self, url: str, headers: HTTPHeaderDict, seconds: float | None
+    ) -> BaseHTTPResponse:
+        """Send a GET request and return the response, following redirects on the same server."""
+        timeout = seconds or (None if math.inf in self._timeouts else self._timeouts)
+        for _ in range(_MAX_REDIRECTS):
+            try:
+                response: BaseHTTPResponse = self._client.request(
+                    "GET", url, headers=headers, _request_timeout=timeout
+                ).response
+                location = response.get_redirect_location()
+                if not location:
+                    return response
+                response.close()
+                url = urljoin(url, location)
+            except Exception as error:  # Hide any error: its text may contain the request.
+                raise self._no_answer_error(error) from None
+            if not self._is_same_server(url):
+                raise KschedxError(
+                    "api-failed",
+                    f"{self._server_phrase} redirects to another server, which gets no credentials",
+                    hint="name that server in the kubeconfig, or log in to the gateway before it",
+                )
+        raise KschedxError("api-failed", f"{self._server_phrase} redirects without end")
+
+    def _is_same_server(self, url: str) -> bool:
+        """Return whether the URL points to the same API server.
+
+        The scheme and host must match. The port must match too, unless the server's TLS certificate
+        is verified.
+        """
+        origin = self._address
+        other = _parse_url(url, (self._address.scheme,))
+        if other is None or other.hostname != origin.hostname:
+            return False
+        is_verified = origin.scheme == "https" and not self._target.server.insecure_skip_tls_verify
+        return is_verified or _port(other) == _port(origin)
+
+    def _blocks(self, response: BaseHTTPResponse) -> Generator[bytes, None, None]:
+        """Yield the decompressed body in blocks.
+
+        Raises NoAnswerError if the connection breaks, or KschedxError if the body is too large.
+        """
+        size = 0
+        pieces = iter(partial(response.read, _PIECE_BYTES), b"")  # faster than stream()
+        try:
+            while block := b"".join(islice(pieces, PART_BYTES // _PIECE_BYTES)):
+                yield block
+                size += len(block)
+                if size > MAX_ANSWER_BYTES:
+                    raise KschedxError(
+                        "api-unusable", f"{self._server_phrase} sent more than 16 GiB in one answer"
+                    )
+        except (KschedxError, GeneratorExit):
+            response.close()
+            raise
+        except Exception as error:  # Hide any error: its text may contain the request.
+            raise self._no_answer_error(error) from None
+
+    def _no_answer_error(self, error: Exception) -> NoAnswerError:
+        """Convert a connection error to a NoAnswerError whose message is safe to show.
+
+        The original message is never used, because it may contain the request's credentials. For a
+        TLS error, an exception is raised instead of returned, because a retry would not help.
+        """
+        from urllib3 import exceptions
+
+        tls_error = next(
+            (cause for cause in _exception_chain(error) if isinstance(cause, exceptions.SSLError)),
+            None,
+        )
+        if tls_error is not None:
+            match = _CERTIFICATE_PROBLEM.search(str(tls_error))
+            problem = match[1].strip() if match else "the TLS handshake failed"
+            raise KschedxError(
+                "not-trusted",
+                f"{self._server_phrase}{self._via_proxy} is not trusted: {problem}",
+                hint="check certificate-authority in the kubeconfig",
+            ) from None
+        if isinstance(error, exceptions.ReadTimeoutError):
+            _, read_seconds = self._timeouts
+            timeout = KschedxError(
+                "api-timeout",
+                f"{self._server_phrase} did not answer within {read_seconds:g} s",
+                hint="--request-timeout 5m waits longer",
+            )
+            return NoAnswerError(timeout, timed_out=True)
+        # In urllib3, NewConnectionError is a subclass of ConnectTimeoutError.
+        refused = isinstance(error, exceptions.NewConnectionError)
+        return NoAnswerError(
+            KschedxError(
+                "api-unreachable",
+                f"{self._server_phrase} cannot be reached{self._via_proxy}: "
+                f"{_describe_failure(error)}",
+                hint="-f FILE reads a snapshot instead",
+            ),
+            timed_out=isinstance(error, exceptions.ConnectTimeoutError) and not refused,
+        )
+
+
+def _exception_chain(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield an exception, and then the exceptions that caused it."""
+    while error is not None:
+        yield error
+        error = error.__cause__ or error.__context__
+
+
+def _parse_url(url: str, schemes: Collection[str]) -> SplitResult | None:
+    """Parse a URL with one of these schemes, or return None if it is invalid.
+
+    Error messages must not quote the URL, because it may contain a password.
+    """
+    try:
+        address = urlsplit(url)
+        valid = address.port != 0 and address.hostname and address.scheme in schemes
+    except ValueError:
+        return None
+    return address if valid else None
+
+
+def _port(address: SplitResult) -> int:
+    return address.port or DEFAULT_PORTS[address.scheme]
+
+
+def _without_user(address: SplitResult) -> str:
+    """Format a URL as scheme, host and port, without its user and password."""
+    return f"{address.scheme}://{address.netloc.rpartition('@')[2]}"
+
+
+def _describe_failure(error: Exception) -> str:
+    """Return a phrase that says why a connection failed, without quoting the error's own text."""
+    from urllib3 import exceptions
+
+    if isinstance(error, exceptions.NameResolutionError):
+        return "unknown host name"
+    if isinstance(error, exceptions.NewConnectionError):
+        reasons = (getattr(inner, "strerror", None) for inner in _exception_chain(error))
+        return next(filter(None, reasons), "no connection").lower()
+    causes = (
+        (exceptions.ConnectTimeoutError, "connection timed out"),
+        (exceptions.ProxyError, "the proxy refuses the connection"),
+        (exceptions.LocationValueError, "invalid address"),
+        (exceptions.HTTPError, "connection lost"),
+        (OSError, "connection lost"),
+    )
+    known = (cause for kind, cause in causes if isinstance(error, kind))
+    return next(known, f"the request failed ({type(error).__name__})")
+
+
+def _proxy(target: ResolvedContext, server: SplitResult) -> SplitResult | None:
+    """Return the proxy to use for the server, if any. Raises KschedxError if it is invalid."""
+    url = target.server.proxy_url or proxy_for(server, os.environ)
+    proxy = _parse_url(url, DEFAULT_PORTS)
+    if url and proxy is None:
+        raise _invalid_proxy_error(target)
+    return proxy
+
+
+def _invalid_proxy_error(target: ResolvedContext) -> KschedxError:
+    return KschedxError(
+        "proxy-unusable",
+        f"{target.shown}: the address of the proxy is not valid",
+        hint="check proxy-url and $HTTPS_PROXY: the scheme can be http, https or socks5",
+    )
+
+
+def _create_client(
+    target: ResolvedContext, login: Login, proxy: SplitResult | None
+) -> RESTClientObject:
+    """Create the HTTP client for the server. Raises KschedxError."""
+    context = _tls_context(target, login)
+    for package in ("kubernetes", "kubernetes.client", "kubernetes.utils"):
+        _skip_package_imports(package)
+    import urllib3
+    from kubernetes.client.configuration import Configuration
+    from kubernetes.client.rest import RESTClientObject
+
+    urllib3.disable_warnings()
+    settings: Any = Configuration(host=target.server.url, proxy="", no_proxy="", retries=False)
+    settings.verify_ssl = not target.server.insecure_skip_tls_verify
+    settings.tls_server_name = target.server.tls_server_name
+    settings.connection_pool_maxsize = CONNECTIONS
+    if proxy is not None and proxy.scheme.startswith("socks"):
+        # As in Go, the proxy looks up the server's name.
+        settings.proxy = f"{proxy.scheme}://{proxy.netloc}".replace("socks5:", "socks5h:", 1)
+    elif proxy is not None:
+        settings.proxy = _without_user(proxy)
+        if proxy.username is not None:
+            user = f"{unquote(proxy.username)}:{unquote(proxy.password or '')}"
+            settings.proxy_headers = urllib3.make_headers(proxy_basic_auth=user)
+        if proxy.scheme == "https":  # kubectl verifies a proxy with the server's CAs too.
+            settings.proxy_ssl_context = _tls_context(target, login)
+            settings.proxy_ssl_context.load_default_certs()
+    try:
+        client = RESTClientObject(settings)
+    except (ValueError, urllib3.exceptions.HTTPError):
+        raise _invalid_proxy_error(target) from None
+    # Pass a ready TLS context, because the official client would need the key to stay in a file.
+    client.pool_manager.connection_pool_kw["ssl_context"] = context
+    return client
+
+
+def _skip_package_imports(name: str) -> None:
+    """Register a package without running its `__init__`, so that only the used modules are loaded.
+
+    The `__init__` of the official client imports OAuth, WebSockets and more, which takes longer
+    than kschedx needs to answer a question.
+    """
+    if name not in sys.modules and (spec := find_spec(name)) is not None:
+        sys.modules[name] = module_from_spec(spec)
+
+
+def _tls_context(target: ResolvedContext, login: Login) -> ssl.SSLContext:
+    """Create the TLS context with the trusted CAs and client certificate. Raises KschedxError."""
+    try:
+        context = _context_with_cas(target.server)
+    except (OSError, ValueError):
+        raise KschedxError(
+            "kubeconfig-unusable", f"{target.shown}: certificate-authority cannot be used"
+        ) from None
+    certificate = login.certificate()
+    if certificate:
+        # OpenSSL reads keys from files only, and on Windows only from closed ones.
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder) / "client.pem"
+            file.write_bytes(certificate)
+            try:
+                _load_client_certificate(context, file)
+            except (OSError, ValueError):
+                problem = "the client certificate and its key cannot be used"
+                raise KschedxError("no-credentials", f"{target.shown}: {problem}") from None
+    return context
+
+
+def _load_client_certificate(context: ssl.SSLContext, file: Path) -> None:
+    """Load a client certificate and its key, without asking for a password. Raises OSError."""
+    try:
+        # `str` is a callback that returns an empty password. Without one, OpenSSL would prompt.
+        context.load_cert_chain(file, password=str)
+    except ssl.SSLError as error:
+        if error.reason != "EE_KEY_TOO_SMALL":
+            raise
+        # Go accepts RSA keys from 1024 bits on, as OpenSSL does at security level 1. Lower
+        # the level, but keep the list of ciphers.
+        ciphers = ":".join(cipher["name"] for cipher in context.get_ciphers())
+        context.set_ciphers(f"{ciphers}:@SECLEVEL=1")
+        context.load_cert_chain(file, password=str)
+
+
+def _context_with_cas(server: ClusterEntry) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # as in Go, the CA need not be a root
+    if server.insecure_skip_tls_verify:
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+    elif server.certificate_authority_data:
+        _trust_bundle(context, base64.b64decode(server.certificate_authority_data))
+    elif server.certificate_authority:
+        _trust_bundle(context, Path(server.certificate_authority).read_bytes())
+    else:
+        context.load_default_certs()
+    return context
+
+
+def _trust_bundle(context: ssl.SSLContext, bundle: bytes) -> None:
+    """Trust the certificates of a PEM bundle. Raises ValueError if none of them is usable.
+
+    Go skips a broken block, whereas OpenSSL would refuse the whole bundle.
+    """
+    for block in _PEM_BLOCK.findall(bundle.decode("ascii", errors="ignore")):
+        with suppress(ssl.SSLError):
+            context.load_verify_locations(cadata=block)
+    if not context.cert_store_stats()["x509"]:
+        raise ValueError("the bundle has no certificate")

@@ -1,0 +1,574 @@
+"""Listing of all objects of one kind from an API server, page by page.
+
+`Lister` sends the list requests from which the snapshot of a live cluster is built. Lists are
+requested with `resourceVersion=0`, as the scheduler does. If the server:
+
+* refuses a kind (403) or does not serve it (404), the kind is not read. The same holds if it serves
+  the kind only in an unknown version. `read.py` says what follows from that.
+* does not serve a custom kind, such as those of Volcano, Karpenter or an operator, no request is
+  sent for it. One discovery request shows that there are no such objects.
+* is busy (429) or fails (5xx), the request is repeated after the delay that the server names, or
+  after 0.25 s, 0.5 s and so on. A page gets up to 11 attempts, or 3 for a custom kind or Events.
+  Then the kind is not read, which is an error for pods and nodes.
+* expires a list before its last page (410), the list starts again, the last time without pages.
+* closes the connection or sends half an answer, the same request is sent again. If the answer was
+  long, the list is requested in pages of 500.
+* does not answer within `--request-timeout`, the request is repeated twice. The default is 60 s,
+  and 0 means no limit.
+* is unknown, is not trusted or rejects the credentials, that is an error (exit code 3).
+
+Upstream: client-go tools/pager/pager.go and rest/with_retry.go (v0.35.4).
+Differences: after a lost connection only the page is requested again, not the whole list.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from email.utils import parsedate_to_datetime
+from functools import cache, partial
+from http import HTTPStatus
+from itertools import chain
+from typing import Any, Final, Generic, Protocol, TypeVar, cast
+from urllib.parse import urlencode
+
+import msgspec
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
+from kschedx.base.words import OnProgress, no_progress
+from kschedx.input.files.old_versions import may_need_conversion
+from kschedx.input.files.parts import PART_BYTES, ListParts, NotStreamableError
+from kschedx.input.files.sources import Document
+from kschedx.input.live import discovery
+from kschedx.input.live.client import (
+    CONNECTIONS,
+    ClusterConnection,
+    HttpResponse,
+    NoAnswerError,
+)
+from kschedx.model.api.event import Event
+from kschedx.model.api.lease import NODE_LEASE_NAMESPACE, Lease
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import DEVICE_TAINT_RULE
+from kschedx.model.api.other_object import OtherObject
+from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.kinds import Kind, is_waiting_bare_pod
+from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
+from kschedx.model.snapshot.other_objects import reduce_to_other_object
+from kschedx.model.snapshot.snapshot import Original, key_of
+
+ESSENTIAL_KINDS: Final[tuple[type[Object], ...]] = (Pod, Node)
+"""Kinds without which scheduling cannot be evaluated at all."""
+PAGE_ITEMS: Final = 500
+MAX_PAGE_BYTES: Final = 2**30
+MAX_PAGES: Final = 10_000
+"""Maximum number of pages of one list. A page may be empty."""
+MAX_OBJECTS: Final = 1_000_000
+"""Maximum number of objects of one kind. Kubernetes supports 150,000 pods."""
+MAX_TRIES: Final = 11
+"""Maximum number of attempts to get one page before the server counts as unavailable.
+
+kubectl repeats a request ten times if the server is busy.
+"""
+MAX_FIRST_TRIES: Final = 3
+"""Maximum number of attempts for a request if the API server has not yet responded at all.
+
+Such a server may not exist.
+"""
+MAX_CUSTOM_TRIES: Final = 3
+"""Maximum number of attempts to list events or a kind of custom resource.
+
+It is a separate limit because a broken conversion webhook can make every attempt fail.
+"""
+MAX_TIMEOUTS: Final = 3
+"""Number of timeouts after which a request is not repeated again."""
+MAX_SELECTED_ITEMS: Final = 5000
+"""Maximum number of objects that one request for Warnings or for owners returns."""
+MAX_DELAY_SECONDS: Final = 60.0
+
+_HANDSHAKE_SECONDS: Final = 0.002
+"""The assumed cost of one TLS handshake. See `Lister.connections`."""
+_MIN_CONNECTIONS: Final = 3
+_SHORT_BYTES: Final = 1024
+"""Size below which a response is first checked for being an empty list."""
+_MAX_STATUS_LENGTH: Final = 304
+"""Maximum length of a quoted HTTP status with the server's message."""
+
+_VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
+    "kafka.strimzi.io": ("v1", "v1beta2"),
+    "kueue.x-k8s.io": ("v1beta2", "v1beta1"),
+    "policy": ("v1", "v1beta1"),
+    "scheduling.k8s.io": ("v1", "v1beta1", "v1alpha3", "v1alpha2", "v1alpha1"),
+    "node.k8s.io": ("v1", "v1beta1"),
+    "storage.k8s.io": ("v1", "v1beta1"),
+    "resource.k8s.io": ("v1", "v1beta2", "v1beta1", "v1alpha3"),
+}
+"""Versions to try for each API group, newest first. Other groups have only one version."""
+_SELECTORS: Final[Mapping[type[Object], str]] = {
+    Lease: f"metadata.namespace!={NODE_LEASE_NAMESPACE}"
+}
+"""Field selectors that leave out objects that are not needed: every node has a Lease."""
+
+# The values of `ListResult.reason`. Users see them in notes such as "forbidden: events".
+FORBIDDEN: Final = "forbidden"
+_NOT_SERVED: Final = "not served"
+LIST_FAILED: Final = "not read, because the server failed to list them"
+LIST_TRUNCATED: Final = f"read only the first {MAX_SELECTED_ITEMS:,}"
+
+_LIST_FAILURE_CODES: Final = ("api-failed", "api-busy", "api-timeout")
+"""Codes of the errors that only leave one kind unread, unless it is pods or nodes."""
+
+_METADATA_ONLY: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
+
+T = TypeVar("T")
+NamespacedNames = Sequence[tuple[str, str]]
+"""A sequence of (namespace, name) pairs. The namespace is "" for cluster-scoped objects."""
+
+
+class Transport(Protocol):
+    """A connection that sends GET requests to one API server."""
+
+    shown: str
+    """Name of the cluster in messages. It contains no secrets."""
+
+    def get(self, path: str, *, accept: str = ...) -> HttpResponse:
+        """Send one GET request. Raises NoAnswerError if a retry may succeed, else KschedxError."""
+
+
+class PodListener(Protocol):
+    """Gets a long list of pods part by part while it arrives, in the thread that reads it."""
+
+    def add(self, pods: Mapping[str, Pod], version: str | None) -> None:
+        """Take the next pods, by key, from a server of this Kubernetes version."""
+
+    def discard(self) -> None:
+        """Forget the pods so far, because the list has broken off."""
+
+
+class ListResult(Record):
+    """The result of listing one kind: its objects, or the reason why they were not read."""
+
+    kind: Kind
+    objects: Mapping[str, Object] | None
+    """The objects by key, or None if they could not be read."""
+    reason: str = ""
+    """Why objects are missing, such as "forbidden"; `LIST_TRUNCATED` if only some were read."""
+    namespace: str = ""
+    """Namespace that was listed; empty for all namespaces."""
+
+
+class _ListMeta(msgspec.Struct, frozen=True, rename="camel"):
+    continue_: str = msgspec.field(name="continue", default="")
+    remaining_item_count: int | None = None
+
+
+class _Page(msgspec.Struct, Generic[T], frozen=True):
+    metadata: _ListMeta = _ListMeta()
+    items: tuple[T, ...] = ()
+
+
+class _PageWithoutItems(msgspec.Struct, frozen=True):
+    metadata: _ListMeta = _ListMeta()
+
+
+class _VersionInfo(msgspec.Struct, rename="camel"):
+    git_version: str = ""
+
+
+class _Status(msgspec.Struct):
+    message: Any = None
+
+
+class _UnreadableError(Exception):
+    """Error for a list that is forbidden or not served."""
+
+
+class _ExpiredError(Exception):
+    """Signal to restart a list, because it has expired or a long response was cut off."""
+
+
+def read_names(
+    cluster: ClusterConnection,
+    kind: Kind,
+    seconds: float,
+    *,
+    pending: bool = False,
+    namespace: str = "",
+) -> NamespacedNames:
+    """List the namespaces and names of all objects of a kind, fetching only their metadata.
+
+    `seconds` is the timeout of each request, and `pending` selects only Pending pods. The result is
+    empty if the server refuses.
+    """
+    query: dict[str, Any] = {"limit": PAGE_ITEMS}
+    if pending:
+        query["fieldSelector"] = "status.phase=Pending"
+    names: list[tuple[str, str]] = []
+    while True:
+        path = f"{kind.path(namespace=namespace)}?{urlencode(query)}"
+        answer = cluster.get(path, accept=_METADATA_ONLY, seconds=seconds)
+        if answer.status != HTTPStatus.OK:
+            return names
+        page = _page_decoder(Object)(_read_whole_body(answer, cluster.shown))
+        names += [(item.namespace, item.name) for item in page.items]
+        if not page.metadata.continue_:
+            return names
+        query["continue"] = page.metadata.continue_
+
+
+class Lister:
+    """Reads complete lists from one server."""
+
+    def __init__(
+        self,
+        transport: Transport,
+        sleep: Callable[[float], None] = time.sleep,
+        progress: OnProgress = no_progress,
+        listener: PodListener | None = None,
+    ) -> None:
+        self._transport = transport
+        self._sleep = sleep
+        self._progress = progress
+        self._listener = listener
+        self._version: str | None = None
+        self._fastest_round_trip = math.inf
+        """The seconds that the fastest request took; infinite until the server has responded."""
+        self.served: discovery.Discovery | None = None
+        """The kinds that the server serves; None until `discover` has succeeded."""
+        self.originals: dict[tuple[type[Object], str], Original] = {}
+        """The listed objects with all their fields, for `Snapshot.originals`."""
+
+    @property
+    def connections(self) -> int:
+        """The number of requests to send at once: as many TLS handshakes as fit in a round trip."""
+        handshakes = self._fastest_round_trip / _HANDSHAKE_SECONDS
+        return int(max(_MIN_CONNECTIONS, min(CONNECTIONS, handshakes)))
+
+    def version(self) -> tuple[str | None, str]:
+        """Return the server's Kubernetes version (None if unknown) and its current time.
+
+        The time is that of the response's Date header, or else that of the local clock.
+        """
+
+        def decode(answer: HttpResponse) -> tuple[str | None, str]:
+            info = msgspec.json.decode(answer.body, type=_VersionInfo)
+            date = _header(answer.headers, "date")
+            try:
+                now = parsedate_to_datetime(date).utctimetuple()
+            except ValueError:
+                now = time.gmtime()
+            self._version = info.git_version or None
+            return self._version, time.strftime("%Y-%m-%dT%H:%M:%SZ", now)
+
+        try:
+            return self._get("/version", decode)
+        except _UnreadableError:
+            return None, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+
+    def discover(self) -> None:
+        """Ask which kinds are served, so that custom kinds that are not installed cost no request.
+
+        If the server does not tell, each kind is tried.
+        """
+
+        def decode(answer: HttpResponse) -> discovery.Discovery | None:
+            return discovery.Discovery.parse(_read_whole_body(answer, self._transport.shown))
+
+        with suppress(_UnreadableError, _ExpiredError, KschedxError):
+            self.served = self._get(discovery.PATH, decode, MAX_CUSTOM_TRIES, discovery.ACCEPT)
+
+    def custom_kinds(self, word: str) -> list[Kind]:
+        """Return the custom kinds that discovery lists under a name that kubectl accepts."""
+        return [] if self.served is None else list(self.served.custom_kinds(word))
+
+    def is_absent(self, kind: Kind) -> bool:
+        """Return whether discovery has shown that a custom kind is not installed."""
+        return kind.custom and self.served is not None and not self.served.versions(kind)
+
+    def read(self, kind: Kind, name: str = "", *, namespace: str = "") -> ListResult:
+        """List all objects of a kind, or only those with this name or in this namespace.
+
+        Raises KschedxError if the server cannot be used.
+        """
+        reason = _NOT_SERVED
+        versions = _VERSIONS.get(kind.groups[0], (kind.version,))
+        if self.served is not None:
+            served = self.served.versions(kind)
+            # Discovery leaves out the core group, so a built-in kind is always tried once.
+            if not kind.custom:
+                served.append(versions[0])
+            versions = tuple(version for version in versions if version in served)
+            if served and not versions:
+                others = ", ".join(served)[:60]
+                return ListResult(kind, None, f"not read, because they are served only as {others}")
+        for version in versions:
+            try:
+                objects = self._read_list(kind.path(version, namespace), kind, name)
+                return ListResult(kind, objects, namespace=namespace)
+            except _UnreadableError as error:
+                reason = str(error)
+                if reason == FORBIDDEN:
+                    break
+            except KschedxError as error:
+                if kind.source in ESSENTIAL_KINDS or error.code not in _LIST_FAILURE_CODES:
+                    raise
+                return ListResult(kind, None, LIST_FAILED)
+        if (kind.custom or kind.source is DEVICE_TAINT_RULE) and reason != FORBIDDEN:
+            # The CRD is not installed or the feature is off, so no such object can exist.
+            return ListResult(kind, {})
+        return ListResult(kind, None, reason)
+
+    def select(
+        self, kind: Kind, namespace: str, selector: str = "", *, all_pages: bool = False
+    ) -> ListResult:
+        """List the Events or the custom objects that a field selector matches. Never raises.
+
+        Without `all_pages`, only one request is sent. If more objects exist, the result's reason is
+        `LIST_TRUNCATED`.
+        """
+        path = kind.path(namespace=namespace)
+        selection = {"fieldSelector": selector} if selector else {}
+        try:
+            if all_pages:
+                objects = self._read_pages(path, {"limit": PAGE_ITEMS, **selection}, kind)
+                return ListResult(kind, objects, namespace=namespace)
+            page_path = f"{path}?{urlencode({'limit': MAX_SELECTED_ITEMS, **selection})}"
+            decode = partial(self._decode_whole_response, kind=kind, old=False)
+            meta, objects = self._get(page_path, decode, MAX_CUSTOM_TRIES)
+            return ListResult(kind, objects, LIST_TRUNCATED if meta.continue_ else "", namespace)
+        except _UnreadableError as error:
+            return ListResult(kind, None, str(error), namespace)
+        except (_ExpiredError, KschedxError):
+            return ListResult(kind, None, LIST_FAILED, namespace)
+
+    def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
+        """Read a whole list, and start again if it expires. An empty `name` means all objects."""
+        selector = f"metadata.name={name}" if name else _SELECTORS.get(kind.type_if_loaded)
+        selection = {"fieldSelector": selector} if selector else {}
+        in_pages = {"limit": PAGE_ITEMS}
+        # Like the scheduler itself, read what the server holds in memory; etcd would be much
+        # slower. The last attempt has no pages, so it has no continue token that could expire.
+        from_cache = {**in_pages, "resourceVersion": 0}
+        for query in (from_cache, in_pages, in_pages, {}):
+            try:
+                return self._read_pages(path, {**query, **selection}, kind)
+            except _ExpiredError:
+                continue
+        raise KschedxError(
+            "list-expired", f"{self._transport.shown}: the list of {kind.plural} keeps expiring"
+        )
+
+    def _read_pages(self, path: str, query: Mapping[str, Any], kind: Kind) -> Mapping[str, Object]:
+        """Follow a list's continue tokens to its last page, and return all objects by key."""
+        objects: dict[str, Object] = {}
+        old = may_need_conversion(path.removeprefix("/apis/").rpartition("/")[0])
+        # The server's cache may ignore the limit, and send the whole list in one response.
+        decode = (
+            self._decode_streaming if "resourceVersion" in query else self._decode_whole_response
+        )
+        tries = MAX_CUSTOM_TRIES if kind.custom or kind.source is Event else MAX_TRIES
+        seen_tokens: set[str] = set()
+        while True:
+            page_path = f"{path}?{urlencode(query)}" if query else path
+            meta, items = self._get(page_path, partial(decode, kind=kind, old=old), tries)
+            objects.update(items)
+            remaining = meta.remaining_item_count or 0
+            self._progress(kind.plural, len(objects), len(objects) + remaining)
+            token = meta.continue_
+            if not token:
+                return objects
+            if token in seen_tokens or len(seen_tokens) > MAX_PAGES or len(objects) > MAX_OBJECTS:
+                raise self._endless_list_error(kind)
+            seen_tokens.add(token)
+            decode = self._decode_whole_response
+            query = {**query, "continue": token}
+            query.pop("resourceVersion", None)  # the token already contains one
+
+    def _endless_list_error(self, kind: Kind) -> KschedxError:
+        return KschedxError(
+            "list-endless", f"{self._transport.shown}: the list of {kind.plural} never ends"
+        )
+
+    def _decode_whole_response(
+        self, answer: HttpResponse, kind: Kind, *, old: bool
+    ) -> tuple[_ListMeta, Mapping[str, Object]]:
+        """Read a response to its end, and decode it as one page."""
+        return self._decode_page(_read_whole_body(answer, self._transport.shown), kind, old=old)
+
+    def _decode_streaming(
+        self, answer: HttpResponse, kind: Kind, *, old: bool
+    ) -> tuple[_ListMeta, Mapping[str, Object]]:
+        """Decode a list response of any length, streaming it while it arrives."""
+        if len(answer.body) < PART_BYTES:
+            return self._decode_whole_response(answer, kind, old=old)
+        objects: dict[str, Object] = {}
+
+        def decode(part: memoryview) -> Mapping[str, Object]:
+            return self._decode_page(b"".join((parts.start, part, b"}")), kind, old=old)[1]
+
+        listener = self._listener if kind.source is Pod else None
+        parts = ListParts(chain((answer.body,), answer.more), decode)
+        try:
+            for items in parts:
+                objects.update(items)
+                if len(objects) > MAX_OBJECTS:
+                    raise self._endless_list_error(kind)
+                self._progress(kind.plural, len(objects), 0)
+                if listener is not None:
+                    listener.add(cast("Mapping[str, Pod]", items), self._version)
+        except (NotStreamableError, NoAnswerError) as error:
+            if listener is not None:
+                listener.discard()
+            # On a slow connection, the server ends a long response after a minute. Start again
+            # with pages, each of which takes less time.
+            raise _ExpiredError from error
+        return msgspec.json.decode(parts.outer, type=_PageWithoutItems).metadata, objects
+
+    def _decode_page(
+        self, body: bytes, kind: Kind, *, old: bool
+    ) -> tuple[_ListMeta, Mapping[str, Object]]:
+        """Decode one page into its metadata and its objects by key.
+
+        `old` means that the objects may need conversion from an old API version. Raises DecodeError
+        if the page is not JSON.
+        """
+        if kind.source is OtherObject:  # a custom kind for which kschedx has no type
+            plain = _page_decoder(dict)(body)
+            names = (kind.plural, *kind.short)
+            others = (
+                reduce_to_other_object(kind.api_version, kind.kind, listed, names)
+                for listed in plain.items
+            )
+            return plain.metadata, {key_of(other): other for other in others if other}
+        try:
+            # Most lists are empty, and the decoder for a kind takes long to build.
+            if len(body) < _SHORT_BYTES and not (short_page := _decode_raw_page(body)).items:
+                return short_page.metadata, {}
+            needs_conversion = old and _decode_raw_page(body).items
+            page = None if needs_conversion else _page_decoder(kind.type)(body)
+        except msgspec.ValidationError:  # such as null in a list
+            page = None
+        if page is None:
+            # The reader of files is slower, but it converts old versions and tolerates more.
+            head = msgspec.json.decode(body, type=_PageWithoutItems)
+            from kschedx.input.files.builder import SnapshotBuilder
+            from kschedx.input.files.decode import read_document
+
+            builder = SnapshotBuilder()
+            read_document(Document(f"{self._transport.shown}: {kind.plural}", body), builder)
+            snapshot = builder.snapshot()
+            self.originals.update(snapshot.originals)
+            return head.metadata, snapshot.all(kind.type)
+        keys = [kind.key(item.metadata.name, item.metadata.namespace) for item in page.items]
+        items = page.items
+        # Keep the facts that only the raw managedFields have.
+        if kind.type in MANAGED_FIELDS_SUMMARIZERS:
+            items = tuple(
+                map(MANAGED_FIELDS_SUMMARIZERS[kind.type], items, _decode_raw_page(body).items)
+            )
+        if kind.is_kept_whole or any(map(is_waiting_bare_pod, items)):
+            for key, item, raw in zip(keys, items, _decode_raw_page(body).items, strict=True):
+                if kind.is_kept_whole or is_waiting_bare_pod(item):
+                    self.originals[kind.type, key] = bytes(raw)
+        return page.metadata, dict(zip(keys, items, strict=True))
+
+    def _get(
+        self,
+        path: str,
+        decode: Callable[[HttpResponse], T],
+        tries: int = MAX_TRIES,
+        accept: str = "",
+    ) -> T:
+        """Send a GET request and decode the response, making up to `tries` attempts.
+
+        Raises _UnreadableError, _ExpiredError, or KschedxError if the server cannot be used.
+        """
+        shown = self._transport.shown
+        timeouts = 0
+        for attempt in range(1, tries + 1):
+            try:
+                sent = time.monotonic()
+                answer = self._transport.get(path, **({"accept": accept} if accept else {}))
+                self._fastest_round_trip = min(self._fastest_round_trip, time.monotonic() - sent)
+                if answer.status == HTTPStatus.OK:
+                    return decode(answer)
+            except NoAnswerError as error:
+                timeouts += error.timed_out
+                # An infinite round trip means that the server has never responded.
+                is_unreachable = self._fastest_round_trip == math.inf and attempt >= MAX_FIRST_TRIES
+                if attempt == tries or is_unreachable or timeouts >= MAX_TIMEOUTS:
+                    raise error.problem from error
+                self._sleep(_delay({}, attempt))
+                continue
+            except (msgspec.DecodeError, RecursionError) as error:  # such as half an answer
+                if attempt == tries:
+                    raise KschedxError(
+                        "api-unusable", f"{shown}: the answer to {path} is not JSON"
+                    ) from error
+                self._sleep(_delay(answer.headers, attempt))
+                continue
+            if answer.status in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND):
+                raise _UnreadableError(
+                    FORBIDDEN if answer.status == HTTPStatus.FORBIDDEN else _NOT_SERVED
+                )
+            if answer.status == HTTPStatus.GONE:
+                raise _ExpiredError
+            if attempt == tries or not _is_temporary(answer.status):
+                raise _status_error(shown, path, answer)
+            self._sleep(_delay(answer.headers, attempt))
+        raise AssertionError("the last try returns or raises")
+
+
+def _read_whole_body(answer: HttpResponse, shown: str) -> bytes:
+    """Read the whole response body. Raises NoAnswerError, or KschedxError if it is too large."""
+    blocks = [answer.body]
+    size = len(answer.body)
+    for block in answer.more:
+        size += len(block)
+        if size > MAX_PAGE_BYTES:
+            raise KschedxError("api-unusable", f"{shown}: the API server sent a page of over 1 GiB")
+        blocks.append(block)
+    return b"".join(blocks)
+
+
+@cache
+def _page_decoder(kind: Any) -> Callable[[bytes], _Page[Object]]:
+    return msgspec.json.Decoder(_Page[kind]).decode
+
+
+_decode_raw_page: Final = msgspec.json.Decoder(_Page[msgspec.Raw]).decode
+
+
+def _is_temporary(status: int) -> bool:
+    return status == HTTPStatus.TOO_MANY_REQUESTS or status >= HTTPStatus.INTERNAL_SERVER_ERROR
+
+
+def _status_error(shown: str, path: str, answer: HttpResponse) -> KschedxError:
+    try:
+        message = msgspec.json.decode(answer.body, type=_Status).message
+    except (msgspec.DecodeError, RecursionError):
+        message = ""
+    text = " ".join([str(answer.status), *str(message or "").split()])[:_MAX_STATUS_LENGTH].rstrip()
+    busy = answer.status == HTTPStatus.TOO_MANY_REQUESTS
+    return KschedxError(
+        "api-busy" if busy else "api-failed",
+        f"{shown}: {path.partition('?')[0]} returned {text}",
+        hint="try again later" if _is_temporary(answer.status) else None,
+    )
+
+
+def _header(headers: Mapping[str, str], lowercase_name: str) -> str:
+    """Return the value of an HTTP header, whatever its case; empty if it is missing."""
+    return next((value for name, value in headers.items() if name.lower() == lowercase_name), "")
+
+
+def _delay(headers: Mapping[str, str], attempt: int) -> float:
+    """Return the seconds to wait before a retry, from Retry-After or by exponential backoff."""
+    retry_after = _header(headers, "retry-after").strip()
+    if retry_after.isdecimal():
+        return min(float(retry_after), MAX_DELAY_SECONDS)
+    return min(0.25 * 2.0 ** (attempt - 1), 8.0)

@@ -1,0 +1,315 @@
+"""Reading of a live cluster into a Snapshot, several kinds in parallel, as far as RBAC allows.
+
+`read_cluster` collects the objects from which a command computes its answer. Up to 32 lists are
+requested at a time. If a kind cannot be read, reading continues with a note to the user, and the
+rules that need this kind are not checked. If the server refuses to list all pods or all nodes, only
+the namespace that the user asks about is read.
+
+There is no note for the kinds in `kinds.ADD_ONS`, such as CronJobs, Leases, webhooks, and the kinds
+of operators, of Argo Rollouts and of Kueue. Only the answers that need such a kind say "not
+checked", or what they assume.
+
+The settings in operators' resources are not read for `why` about a pod, or for `score` and
+`queues`.
+"""
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import Final
+
+from kschedx.base.deferred import DeferredClass
+from kschedx.base.errors import RIGHTS_HINT, KschedxError
+from kschedx.base.record import replace
+from kschedx.base.words import OnProgress, no_progress
+from kschedx.input.live.lister import (
+    ESSENTIAL_KINDS,
+    FORBIDDEN,
+    Lister,
+    ListResult,
+    PodListener,
+    Transport,
+)
+from kschedx.input.live.nearby import (
+    EventScope,
+    with_creation_failures,
+    with_events_and_owners,
+)
+from kschedx.input.live.threads import in_parallel
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
+from kschedx.model.api.core import ConfigMap
+from kschedx.model.api.event import Event
+from kschedx.model.api.lease import Lease
+from kschedx.model.api.meta import Object
+from kschedx.model.api.metrics import PodMetrics
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import CLUSTER_QUEUE, KUEUE_CONFIG_MAP, QUEUE, VOLCANO_CONFIG_MAP
+from kschedx.model.api.other_object import GenericStatus, OtherObject
+from kschedx.model.api.pod import Pod, PodSpec
+from kschedx.model.api.scheduling import KubePodGroup, KubeWorkload
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.ecosystem.drift import DRIFT_RULES
+from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.snapshot import Snapshot
+
+_MAX_KINDS_NAMED: Final = 3
+"""Maximum number of unread kinds that one note lists by name."""
+_LARGEST_FIRST: Final = ("pods", "replicasets", "nodes", "controllerrevisions", "jobs")
+"""The kinds whose lists usually take longest, and which are therefore requested first."""
+_GANG_REFERENCES: Final[Mapping[type[Object], Callable[[PodSpec], object]]] = {
+    KubePodGroup: lambda spec: spec.scheduling_group,
+    KubeWorkload: lambda spec: spec.workload_ref,
+}
+"""For each gang scheduling kind, the field by which a pod refers to such an object."""
+_ON_DEMAND: Final = (Event, OtherObject, PodMetrics, *_GANG_REFERENCES)
+"""The kinds that are not listed with the others, but only if the answer needs them."""
+
+_ResultsByType = dict[object, ListResult]
+"""The result of each list request, by the Python type of its kind (`Kind.source`)."""
+
+
+def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
+    cluster: Transport,
+    *,
+    essential: Collection[type[Object]] = ESSENTIAL_KINDS,
+    namespaces: Sequence[str] = (),
+    default_namespace: str = "default",
+    progress: OnProgress = no_progress,
+    events: EventScope | None = None,
+    with_operators: bool = True,
+    listener: PodListener | None = None,
+) -> Snapshot:
+    """Read every object that affects scheduling, without applying kschedx's defaults.
+
+    Kinds that cannot be read are listed in `Snapshot.unread`. Raises KschedxError if the server
+    cannot be used, or if a kind in `essential` cannot be read.
+
+    RBAC may forbid listing pods or nodes cluster-wide. In that case, each forbidden kind is read
+    only in `namespaces`, or in `default_namespace` if those turn out to be the names of kinds.
+
+    `events` says for which pods to read Events. With None, only the Events on pods that could not
+    be created are read. Operators' custom resources are read only if `with_operators` is set.
+    """
+    lister = Lister(cluster, progress=progress, listener=listener)
+    version, taken_at = lister.version()
+    lister.discover()
+    skipped = _kinds_to_skip(lister, with_events=events is not None, with_operators=with_operators)
+    wanted = (kind for kind in kinds.ALL if not kind.only_names and kind.source not in _ON_DEMAND)
+    cluster_wide = _read_all(lister, (kind for kind in wanted if kind not in skipped))
+    cluster_wide |= _read_all(lister, _gang_kinds(lister, cluster_wide))
+    snapshot = Snapshot(version=version, taken_at=taken_at, originals=lister.originals)
+    config_maps = in_parallel(
+        partial(lister.read, kinds.BY_TYPE[ConfigMap]),
+        list(_config_map_names(cluster_wide)),
+        lister.connections,
+    )
+
+    per_namespace: list[ListResult] = []
+    if any(cluster_wide[kind].reason == FORBIDDEN for kind in ESSENTIAL_KINDS):
+        per_namespace = list(_read_per_namespace(namespaces, lister, cluster_wide))
+        # In a target such as "ledger/x", what looked like a namespace may be a custom kind.
+        if not per_namespace and any(map(lister.custom_kinds, namespaces)):
+            per_namespace = list(_read_per_namespace([default_namespace], lister, cluster_wide))
+    narrowed_kinds = {result.kind.source for result in per_namespace}
+    results = [result for kind, result in cluster_wide.items() if kind not in narrowed_kinds]
+    results += per_namespace
+    results += config_maps
+
+    # Even a command that needs no particular kind fails if not a single object was read.
+    if not essential and not any(result.objects for result in results):
+        essential = ESSENTIAL_KINDS
+    for kind in essential:
+        # The kind was read neither in the whole cluster nor in single namespaces.
+        if cluster_wide[kind].objects is None and kind not in narrowed_kinds:
+            raise _forbidden_error(
+                cluster.shown, cluster_wide[kind], namespaces if kind is Pod else ()
+            )
+
+    snapshot = _add_lists(snapshot, results)
+    snapshot = replace(snapshot, not_asked=frozenset(kind.name for kind in skipped))
+    if per_namespace:
+        snapshot = _mark_partial(snapshot, per_namespace)
+    if events is None:
+        snapshot = with_creation_failures(snapshot, lister)
+    else:
+        snapshot = with_events_and_owners(snapshot, lister, events)
+    return replace(_with_gitops_applications(snapshot, lister), as_stored=True)
+
+
+def _kinds_to_skip(lister: Lister, *, with_events: bool, with_operators: bool) -> list[kinds.Kind]:
+    """Return the kinds that the cluster may have, but that this command does not list."""
+    skipped = []
+    for kind in kinds.OPERATOR_KINDS:
+        is_wanted = with_operators and kind.listed
+        if not is_wanted and not lister.is_absent(kind):
+            skipped.append(kind)
+    if not with_events:  # like Events, Leases are needed only to explain why a pod waits
+        skipped.append(kinds.BY_TYPE[Lease])
+    if not with_events and not with_operators:  # otherwise a simulated change may write a CronJob
+        skipped.append(kinds.BY_TYPE[CronJob])
+    if lister.served and lister.served.versions(kinds.BY_TYPE[PodMetrics]):
+        skipped.append(kinds.BY_TYPE[PodMetrics])  # an answer asks for the few that it needs
+    return skipped
+
+
+def _read_all(lister: Lister, wanted: Iterable[kinds.Kind], namespace: str = "") -> _ResultsByType:
+    """List these kinds in parallel, in one namespace or, by default, in the whole cluster."""
+    order = {plural: rank for rank, plural in enumerate(_LARGEST_FIRST)}
+    largest_first = sorted(wanted, key=lambda kind: order.get(kind.plural, len(order)))
+    results = in_parallel(
+        partial(lister.read, namespace=namespace), largest_first, lister.connections
+    )
+    return {result.kind.source: result for result in results}
+
+
+def _gang_kinds(lister: Lister, results: _ResultsByType) -> Iterator[kinds.Kind]:
+    """Yield the installed gang scheduling kinds, PodGroup and Workload, that unscheduled pods name.
+
+    These are kube-scheduler's own kinds, not Volcano's.
+    """
+    pods = (results[Pod].objects or {}).values()
+    for gang_type, reference in _GANG_REFERENCES.items():
+        kind = kinds.BY_TYPE[gang_type]
+        specs = (pod.spec for pod in pods if isinstance(pod, Pod) and not pod.spec.node_name)
+        if not lister.is_absent(kind) and any(reference(spec) is not None for spec in specs):
+            yield kind
+
+
+def _config_map_names(results: _ResultsByType) -> Iterator[str]:
+    """Yield the names of the ConfigMaps to read: schedulers' settings and autoscaler status."""
+    if results[QUEUE].objects:
+        yield VOLCANO_CONFIG_MAP
+    if results[CLUSTER_QUEUE].objects:
+        yield KUEUE_CONFIG_MAP
+    if results[Node].objects:
+        yield STATUS_CONFIG_MAP
+
+
+def _read_per_namespace(
+    namespaces: Sequence[str], lister: Lister, cluster_wide: _ResultsByType
+) -> Iterator[ListResult]:
+    """List objects namespace by namespace, for kinds that RBAC forbids listing cluster-wide.
+
+    `cluster_wide` holds the results of the cluster-wide attempts. Yield one result per kind and
+    namespace. A namespace is skipped if its pods cannot be read.
+    """
+    forbidden = [result.kind for result in cluster_wide.values() if result.reason == FORBIDDEN]
+    for namespace in namespaces:
+        results = _read_all(lister, (kind for kind in forbidden if kind.namespaced), namespace)
+        pods = (cluster_wide | results)[Pod]
+        if pods.objects is not None:
+            yield from (result for result in results.values() if result.objects is not None)
+
+
+def _forbidden_error(
+    cluster_name: str, result: ListResult, tried_namespaces: Sequence[str]
+) -> KschedxError:
+    """Return the error to raise when the API server has denied a list request.
+
+    `tried_namespaces` names the namespaces that were tried after the cluster-wide request failed.
+    """
+    plural = result.kind.plural
+    reason = result.reason
+    if tried_namespaces:
+        return KschedxError(
+            "forbidden",
+            (
+                f"{cluster_name}: listing {plural} is {reason} in all namespaces, "
+                f"and in {' and '.join(tried_namespaces)}"
+            ),
+            hint=f"name your namespace with -n NAME, or ask for more: {RIGHTS_HINT}",
+        )
+    return KschedxError(
+        "forbidden",
+        f"{cluster_name}: listing {plural} in all namespaces is {reason}",
+        hint=f"{RIGHTS_HINT}. kschedx why also works with rights in one namespace",
+    )
+
+
+def _add_lists(snapshot: Snapshot, results: Sequence[ListResult]) -> Snapshot:
+    """Return the snapshot with the listed objects, and notes on kinds that were not read."""
+    objects: dict[type[Object], Mapping[str, Object]] = {}
+    unread_by_reason: dict[str, set[str]] = {}
+    is_partial = any(result.namespace for result in results)
+    for result in sorted(results, key=lambda result: kinds.ALL.index(result.kind)):
+        kind = result.kind
+        if result.objects is None:
+            if kind not in kinds.ADD_ONS:  # an answer that needs an add-on says so itself
+                unread_by_reason.setdefault(result.reason, set()).add(kind.plural)
+        # `kind.type` imports the module of a DeferredClass, which an empty list is not worth.
+        # But a partial snapshot must keep the empty list, to record where the kind was read.
+        elif result.objects or is_partial or not isinstance(kind.source, DeferredClass):
+            earlier = objects.get(kind.type)
+            objects[kind.type] = {**earlier, **result.objects} if earlier else result.objects
+    return replace(
+        snapshot,
+        objects=objects,
+        complete=True,
+        read_in=None,
+        unread=frozenset(result.kind.name for result in results if result.objects is None),
+        notes=tuple(
+            _unread_note(reason, unread_by_reason[reason]) for reason in sorted(unread_by_reason)
+        ),
+    )
+
+
+def _unread_note(reason: str, plurals: Collection[str]) -> str:
+    """Return the note on kinds that were not read.
+
+    Of many kinds, the note names only one: nodes or pods, if they are among them.
+    """
+    if len(plurals) <= _MAX_KINDS_NAMED:
+        return f"{reason}: {', '.join(sorted(plurals))}"
+    first = min(plurals, key=lambda plural: (plural not in ("pods", "nodes"), plural))
+    note = f"{reason}: {first} and {len(plurals) - 1} more kinds (-v lists them)"
+    return f"{note}; {RIGHTS_HINT}" if reason == FORBIDDEN else note
+
+
+def _mark_partial(snapshot: Snapshot, per_namespace: Sequence[ListResult]) -> Snapshot:
+    """Mark the snapshot as incomplete, because some kinds could be read only in some namespaces.
+
+    `per_namespace` holds the results from those namespaces. If pods were read this way, all nodes
+    are dropped from the snapshot. Without the pods of other namespaces, the nodes would seem
+    emptier than they are.
+    """
+    already_read_in = snapshot.read_in or {}
+    all_namespaces = {result.namespace for result in per_namespace}
+    read_in: dict[type[Object], frozenset[str]] = {}
+    for kind in snapshot.objects:
+        namespaces = {result.namespace for result in per_namespace if result.kind.type is kind}
+        # A kind without such a result was listed cluster-wide, which covers all these namespaces.
+        read_in[kind] = already_read_in.get(kind, frozenset()) | (namespaces or all_namespaces)
+    snapshot = replace(snapshot, complete=False, read_in=read_in)
+    pod_namespaces = [result.namespace for result in per_namespace if result.kind.type is Pod]
+    if not pod_namespaces:
+        return snapshot
+    note = f"listing pods in all namespaces is forbidden: read only {' and '.join(pod_namespaces)}"
+    return replace(
+        snapshot,
+        objects={kind: items for kind, items in snapshot.objects.items() if kind is not Node},
+        unread=snapshot.unread | {Node.__name__},
+        only_namespace=pod_namespaces[0],
+        notes=(note,),
+    )
+
+
+def _with_gitops_applications(snapshot: Snapshot, lister: Lister) -> Snapshot:
+    """Add GitOps applications, such as Flux's HelmReleases, with one request per installed kind.
+
+    They show whether the tool would undo a `kubectl patch`. The right to list them is optional:
+    without it, a suggested fix says that its patch may be undone.
+    """
+    for rule in DRIFT_RULES.values():
+        installed_kinds = lister.custom_kinds(rule.kind) if rule.kind else []
+        if not installed_kinds:
+            continue
+        result = lister.select(installed_kinds[0], snapshot.only_namespace or "")
+        applications = []
+        for key, item in (result.objects or {}).items():
+            # With None, the application's spec leaves it unclear, so it is of no use here.
+            if not isinstance(item, OtherObject) or item.undoes_patches is None:
+                continue
+            if key not in snapshot.all(OtherObject):
+                # Drop the status, because an error of Helm may quote a secret value.
+                applications.append(replace(item, status=GenericStatus()))
+        snapshot = snapshot.with_objects(applications)
+    return snapshot

@@ -1,0 +1,373 @@
+"""Renders a Helm chart with `helm template`, so that its objects can be checked.
+
+The user's helm runs on a temporary copy of the chart, normally without a cluster. A chart is
+rendered twice if its output can depend on something that kschedx cannot know: a random value, or a
+secret for which `UNKNOWN_VALUE` stands in. Comparing both outputs shows which fields depend on it.
+OutOfReachError means that the output cannot be known, and RenderError that helm fails.
+
+A file's `origin` is its path in the user's repository. It is empty for a file that is downloaded,
+unpacked or generated, which the user cannot edit.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final, Self
+
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import cached_property, replace
+from kschedx.input.files.unrendered import CHART, CHART_FILE
+from kschedx.input.repository.builds import (
+    Build,
+    Item,
+    as_json,
+    first_mapping,
+    items_in,
+    merge_values,
+    strings_in,
+)
+from kschedx.input.repository.charts import VALUES_FILE, Chart
+from kschedx.input.repository.downloads import Downloads
+from kschedx.input.repository.generated_values import with_placeholders
+from kschedx.input.repository.plain_values import differences
+from kschedx.input.repository.problems import (
+    UNKNOWN_VARIABLE,
+    OutOfReachError,
+    ParseError,
+    RenderError,
+    SetupError,
+)
+from kschedx.input.repository.programs import (
+    ProgramError,
+    empty_environment,
+    environment_of_user,
+    find_program,
+    run,
+    temporary_copy,
+)
+from kschedx.input.repository.tree import File
+from kschedx.model.api.release import Release
+from kschedx.model.api.served_kinds import served_kinds
+from kschedx.model.ecosystem.custom_resources import text_at
+from kschedx.model.snapshot.snapshot import Source
+
+UNKNOWN_VALUE: Final = "not-known-to-kschedx"
+"""The stand-in for a value that is a secret, or that is only known at the time of deployment."""
+
+_SECOND_STAND_IN: Final = "22222222"
+"""What replaces `UNKNOWN_VALUE` in the second rendering."""
+_UNCHECKED_FIELDS: Final = frozenset(
+    {"annotations", "args", "command", "data", "env", "image", "stringData"}
+)
+"""The fields below which an unknown value does not keep an object from being checked."""
+_DEPENDS_ON_UNKNOWN: Final = "it depends on a value that is a secret, or is set when it is deployed"
+_SCHEMA_REFERENCE_KEYS: Final = ("$ref", "$dynamicRef", "$recursiveRef", "$schema")
+"""The keywords of JSON Schema that can refer to another document."""
+_NEEDS_NO_DOWNLOAD: Final = lazy_compile(
+    r"#.*|https?://json-schema\.org/(draft-0[467]/|draft/(2019-09|2020-12)/)?schema#?"
+)
+"""Matches a reference within the same schema, or to a standard draft of JSON Schema."""
+_CHART_FOLDER: Final = "chart"
+"""The folder of the chart in the temporary copy."""
+_RELEASE_NAME: Final = lazy_compile(r"[a-z0-9][a-z0-9.-]*")
+_SOURCE_COMMENT: Final = lazy_compile(rb"(?m)^# Source: (.*?)\r?$")
+"""Matches the comment with the template's name that helm prints before each document."""
+_RANDOM_FUNCTION: Final = lazy_compile(
+    rb"\{\{[^}]*\b(rand[A-Z]|uuidv4|gen[A-Z]|now\b|htpasswd|bcrypt|shuffle|encryptAES)"
+)
+"""Matches a call of a template function whose result differs at each rendering."""
+_API_TEST: Final = lazy_compile(rb'(APIVersions\.Has\s+")([\w.-]+/v\w+)')
+"""Matches a template's test whether the cluster has an API. The second group is its version."""
+_PARSE_ERROR: Final = lazy_compile(r"Error: parse error at \([^/]+/(.+?):(\d+)\): (?!function )")
+"""Matches helm's message for a syntax error, with the template's path and the line.
+
+An unknown function does not count, as another version of helm may have it.
+"""
+_BOOLEAN_OPTION: Final = lazy_compile(r"[=,]([\w.-]+)=(true|false)\b")
+"""Matches a boolean in a `--set` option, such as "redis.enabled=false"."""
+
+
+class HelmBuild(Build, dict=True, kw_only=True):
+    """One run of `helm template`: a chart with its values. Call `with_files` after creating it."""
+
+    chart: Chart
+    release: str
+    """The name of the Helm release."""
+    server: Release
+    """The Kubernetes version for which the chart is rendered."""
+    values: Sequence[File] = ()
+    """The files of values. A later file overrides an earlier one."""
+    options: Sequence[str] = ()
+    """Further options of helm, such as "--set=a=b"."""
+    has_defaults: bool = True
+    """Whether the chart's own values.yaml counts."""
+    values_field: tuple[str | int, ...] = ()
+    """The field of the HelmRelease or Application in which a fix can set values; may be empty."""
+    checks_schema: bool = True
+    """Whether the deploy tool validates the values against the chart's values.schema.json."""
+    reused_values: bytes = b""
+    """The values of an installed release, which all other given values override.
+
+    They reach helm through its standard input, and are never written to a file.
+    """
+    cluster_options: Sequence[str] = ()
+    """The options with which the chart's `lookup` reads the user's cluster; usually none."""
+    is_for_kustomize: bool = False
+    """Whether kustomize reads the output, and so takes an unquoted yes or off as a string."""
+
+    def with_files(self) -> Self:
+        """Return the build with `files` set from the chart and the values."""
+        files = {f"values/{number}.yaml": file for number, file in enumerate(self.values)}
+        files |= {f"{_CHART_FOLDER}/{path}": file for path, file in self.chart.files.items()}
+        return replace(self, files=files, notes=self.chart.notes)
+
+    @property
+    def settings(self) -> Any:
+        values = self.options, self.has_defaults, self.checks_schema, self.is_for_kustomize
+        return self.release, self.server.minor, self.chart.missing, values
+
+    @cached_property
+    def used(self) -> frozenset[str]:
+        return self.chart.deployed_files.union(file.origin for file in self.values if file.origin)
+
+    @property
+    def values_file(self) -> str:
+        """The path in the repository of the values with the highest precedence; empty if none.
+
+        The chart's own values.yaml counts only if the chart is checked by itself, and not as a part
+        of something else, such as a HelmRelease.
+        """
+        defaults = self.chart.files.get(VALUES_FILE) if self.name.kind == CHART else None
+        for file in reversed((defaults, *self.values)):
+            if file and file.origin:
+                return file.origin
+        return ""
+
+    def given_values(self) -> dict[str, Any]:
+        """Return the merged files of values, with the booleans that the `--set` options set.
+
+        That is enough to tell which dependencies are enabled. Raises RenderError if a file is not
+        YAML.
+        """
+        layers = [first_mapping(file, file.origin or "values") for file in self.values]
+        for path, switch in _BOOLEAN_OPTION.findall(" ".join(self.options)):
+            value: Any = switch == "true"
+            for key in reversed(path.split(".")):
+                value = {key: value}
+            layers.append(value)
+        return merge_values(layers)
+
+    def render(self, downloads: Downloads) -> list[Item]:
+        if "${" in self.release + self.namespace:  # a variable that was not substituted
+            raise OutOfReachError(UNKNOWN_VARIABLE)
+        if not _RELEASE_NAME.fullmatch(self.release):
+            raise RenderError("its release name is not valid")
+        try:
+            return self._render_marking_unknowns(
+                self.chart.files_with_dependencies(downloads, self.given_values())
+            )
+        except OutOfReachError:
+            # Even if the output cannot be known, a syntax error can be reported.
+            self.require_parsable()
+            raise
+
+    def require_parsable(self) -> None:
+        """Raise ParseError if one of the chart's own templates has a syntax error.
+
+        The test needs no values and no dependencies, so it works when the chart cannot be rendered.
+        """
+        templates = {
+            f"{_CHART_FOLDER}/{path}": file.content
+            for path, file in self.chart.files.items()
+            if file.origin and path.startswith(("templates/", ".helmignore"))
+        }
+        if not templates:
+            return
+        without_values = replace(self, values=(), options=(), reused_values=b"", cluster_options=())
+        name = text_at(first_mapping(self.chart.files.get(CHART_FILE), CHART_FILE), "name")
+        minimal_chart_file = as_json({"apiVersion": "v2", "name": name, "version": "1.0.0"})
+        try:
+            without_values._run_helm(
+                {**templates, f"{_CHART_FOLDER}/{CHART_FILE}": minimal_chart_file}, ["v1"]
+            )
+        except ProgramError as error:
+            # Any other failure is to be expected without values.
+            failure = self._translate_error(error)
+            if isinstance(failure, ParseError):
+                raise failure from error
+        except RenderError:  # without helm, nothing is known
+            return
+
+    def _render_marking_unknowns(self, chart: Mapping[str, File]) -> list[Item]:
+        """Render the chart, and mark the objects that depend on an `UNKNOWN_VALUE`."""
+        if not any(UNKNOWN_VALUE in option for option in self.options):
+            return self._render_repeatably(chart)
+        # What is the same with another value in its place does not depend on the unknown one.
+        other_options = [option.replace(UNKNOWN_VALUE, _SECOND_STAND_IN) for option in self.options]
+        unvalidated = replace(self, checks_schema=False)  # the schema may refuse a stand-in
+        try:
+            first = unvalidated._render_repeatably(chart)
+            second = replace(unvalidated, options=other_options)._render_repeatably(chart)
+        except RenderError as error:
+            find_program("helm")  # if helm is missing, report that and not the unknown value
+            raise OutOfReachError(_DEPENDS_ON_UNKNOWN) from error
+        if len(first) != len(second):
+            raise OutOfReachError(_DEPENDS_ON_UNKNOWN)
+        return list(map(_mark_if_different, first, second))
+
+    def _render_repeatably(self, chart: Mapping[str, File]) -> list[Item]:
+        """Render the chart, with fixed placeholders for the values that it generates at random."""
+        items = self._render_once(chart)
+        if any(_RANDOM_FUNCTION.search(file.content) for file in chart.values()):
+            again = self._render_once(chart)
+            if len(again) == len(items):  # otherwise the objects cannot be compared in pairs
+                items = [
+                    replace(first, value=with_placeholders(first.value, second.value))
+                    for first, second in zip(items, again, strict=True)
+                ]
+        return items
+
+    def _render_once(self, chart: Mapping[str, File]) -> list[Item]:
+        """Render the files `chart` for the APIs that the cluster's version serves."""
+        served = served_kinds(self.server.minor)
+        versions = {version for version, _ in served}
+        files = {path: file.content for path, file in self.files.items()}
+        files |= {
+            f"{_CHART_FOLDER}/{path}": _without_removed_apis(file.content, versions)
+            for path, file in chart.items()
+        }
+        if not self.has_defaults:
+            files[f"{_CHART_FOLDER}/{VALUES_FILE}"] = b""
+        apis = sorted({*versions, *(f"{version}/{kind}" for version, kind in served)})
+        try:
+            output = self._run_helm(files, apis)
+        except ProgramError as error:
+            # Some charts refuse to render without the custom resources that they use. Try again as
+            # if the cluster had those.
+            missing_apis = _apis_named_in_error(files, versions, str(error))
+            if not missing_apis:
+                raise self._translate_error(error) from error
+            try:
+                output = self._run_helm(files, [*apis, *missing_apis])
+            except ProgramError as second_error:
+                raise self._translate_error(second_error) from second_error
+        return list(_parse_helm_output(output, chart, as_kustomize=self.is_for_kustomize))
+
+    def _translate_error(self, error: ProgramError) -> RenderError:
+        """Translate an error of helm into a SetupError, a ParseError or a plain RenderError."""
+        if "unknown flag: --skip-schema-validation" in str(error):
+            return SetupError("helm is older than 3.16")
+        failure = self.failure("helm", error)
+        match = _PARSE_ERROR.search(str(error))
+        if match and (file := self.chart.files.get(match[1])) and file.origin:
+            line = min(int(match[2]), len(file.content.splitlines()))
+            return ParseError(str(failure), Source(file.origin, line, 1))
+        return failure
+
+    def _run_helm(self, files: Mapping[str, bytes], apis: Sequence[str]) -> bytes:
+        """Run `helm template` on a temporary copy of `files`, and return its output."""
+        helm = find_program("helm")
+        can_check_schema = self._can_check_schema(files)
+        with temporary_copy(files) as folder:
+            command = [
+                helm,
+                "template",
+                self.release,
+                str(folder / _CHART_FOLDER),
+                f"--namespace={self.namespace}",
+                f"--kube-version=1.{self.server.minor}.{self.server.patch or 0}",
+                f"--api-versions={','.join(apis)}",
+            ]
+            if not can_check_schema:
+                command.append("--skip-schema-validation")
+            if self.reused_values:
+                command.append("--values=-")
+            for number in range(len(self.values)):
+                command.append(f"--values={folder}/values/{number}.yaml")
+            command += [*self.options, *self.cluster_options]
+            environment = (
+                environment_of_user() if self.cluster_options else empty_environment(folder)
+            )
+            return run(command, folder, environment, self.reused_values)
+
+    def _can_check_schema(self, files: Mapping[str, bytes]) -> bool:
+        """Return whether helm should validate the values against the schemas among `files`."""
+        # A variable such as ${REPLICAS} is still a string, which the schema may refuse.
+        if not self.checks_schema or any(b"${" in file.content for file in self.values):
+            return False
+        schemas = (text for path, text in files.items() if path.endswith("/values.schema.json"))
+        return all(map(_is_self_contained, schemas))
+
+
+def _is_self_contained(schema: bytes) -> bool:
+    """Return whether a schema refers to no other, which Helm would fetch."""
+    pairs: list[tuple[str, Any]] = []  # the keys and values of all objects, at any depth
+    try:
+        json.loads(schema, object_pairs_hook=pairs.extend)
+    except (ValueError, RecursionError):
+        return False
+    references = (
+        value for key, value in pairs if key in _SCHEMA_REFERENCE_KEYS and isinstance(value, str)
+    )
+    return all(map(_NEEDS_NO_DOWNLOAD.fullmatch, references))
+
+
+def _apis_named_in_error(files: Mapping[str, bytes], served: set[str], message: str) -> list[str]:
+    """Return the API versions that the templates test for and that helm's error seems to be about.
+
+    They are not among the versions `served`, and their group occurs in `message`.
+    """
+    tested: set[str] = set()
+    for content in files.values():
+        tested.update(match[2].decode() for match in _API_TEST.finditer(content))
+    return [version for version in sorted(tested - served) if version.partition("/")[0] in message]
+
+
+def _mark_if_different(first: Item, second: Item) -> Item:
+    """Return `first`, marked as unknown if its second rendering differs in a field that matters."""
+    for address, _ in differences(first.value, second.value):
+        if _UNCHECKED_FIELDS.isdisjoint(address):
+            return replace(first, doubt=_DEPENDS_ON_UNKNOWN, is_known=False)
+    return first
+
+
+def capability_options(settings: Mapping[str, Any]) -> list[str]:
+    """Return helm's options for the fields `apiVersions` and `kubeVersion` of `settings`.
+
+    Both a kustomization's `helmCharts` and a source of Argo CD have these fields.
+    """
+    options = [f"--api-versions={api}" for api in strings_in(settings.get("apiVersions"))]
+    version = text_at(settings, "kubeVersion")
+    return [*options, f"--kube-version={version}"] if version else options
+
+
+def _without_removed_apis(template: bytes, served: set[str]) -> bytes:
+    """Rewrite a template so that its tests for an API that Kubernetes has removed are false.
+
+    `helm template` reports old versions such as policy/v1beta1 as available, whatever the cluster's
+    version. So the template is made to ask for "removed.policy/v1beta1" instead.
+    """
+    built_in_groups = {"extensions", *(version.partition("/")[0] for version in served)}
+
+    def rewrite(match: re.Match[bytes]) -> bytes:
+        version = match[2].decode()
+        is_removed = version not in served and version.partition("/")[0] in built_in_groups
+        return match[1] + b"removed." + match[2] if is_removed else match[0]
+
+    return _API_TEST.sub(rewrite, template)
+
+
+def _parse_helm_output(
+    output: bytes, chart: Mapping[str, File], *, as_kustomize: bool
+) -> Iterator[Item]:
+    """Yield the objects in helm's output, each with the template that it comes from."""
+    # The split gives the text before the first comment, and then names and documents in turn.
+    _, *parts = _SOURCE_COMMENT.split(output)
+    for name, text in zip(parts[::2], parts[1::2], strict=True):
+        template = name.decode(errors="replace")
+        file = chart.get(template.partition("/")[2])  # the name begins with the chart's name
+        source = Source(file.origin, 1, 1) if file and file.origin else None
+        for item in items_in(text, template, as_kustomize=as_kustomize):
+            yield Item(item.value, source, template)

@@ -1,0 +1,1 @@
+"""Volume claims, their StorageClasses, and the volumes that are attached to nodes."""

@@ -1,0 +1,1 @@
+"""How answers write names, amounts, statements and shell commands."""

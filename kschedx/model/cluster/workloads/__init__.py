@@ -1,0 +1,1 @@
+"""Facts about a workload: its pods, owners, revisions, budgets, autoscalers and real usage."""

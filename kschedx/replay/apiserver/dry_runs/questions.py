@@ -1,0 +1,363 @@
+"""Server-side dry runs: what to ask the real API server about a write, and what its answer means.
+
+kschedx does not model webhooks and admission policies, so with `--dry-run=server` it asks the
+cluster. A user's change is first simulated once to collect a `DryRunQuestion` for each write. The
+questions are sent together, and later simulations find the answers in `Snapshot.dry_runs`.
+
+A dry run stores nothing, so the server judges each write without the change's earlier steps. A
+failure is therefore either a refusal, or a "doubt" if it may not happen in the real apply, or it is
+ignored. Below, `first` is the cluster before the change, and `now` is the simulated cluster after
+the earlier steps.
+"""
+
+import json
+import re
+from collections.abc import Collection, Iterator
+from typing import Final, Literal, TypeVar
+
+from kschedx.base.record import Record, replace
+from kschedx.model.api.core import Namespace, ServiceAccount
+from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.reply import Reply
+from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
+from kschedx.model.api.schema import Value
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.validation import InvalidField, ValidationFault
+from kschedx.model.api.workloads.workload import INVALID_POD_ANNOTATION, PodOwner, Workload
+from kschedx.model.cluster.admission.replayed_refusals import (
+    replay_reproduces_refusal,
+    replayed_codes,
+)
+from kschedx.model.cluster.mutations.real_pod import RealPod
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import templates_of
+from kschedx.model.ecosystem.deploy_tools import KUBECTL, UNKNOWN_TOOL
+from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.admission.field_owners import CLIENT_SIDE_MANAGER
+from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.dry_runs.earlier_steps import REFUSED_BY_QUOTA, EarlierSteps
+from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
+from kschedx.replay.apiserver.objects.documents import pod_spec_in
+from kschedx.replay.apiserver.proposal import Proposal
+from kschedx.replay.apiserver.validation.refusals import placeholders_in
+from kschedx.replay.apiserver.write import DryRunResult, Write
+
+W = TypeVar("W", bound=Workload)
+Verb = Literal["create", "merge", "apply", "replace", "get"]
+_KUBECTL_MANAGERS: Final = {
+    "apply": KUBECTL.manager,
+    "create": "kubectl-create",
+    "merge": CLIENT_SIDE_MANAGER,
+    "replace": "kubectl-replace",
+}
+"""The field manager of kubectl for each verb. These names are also used for an unknown tool."""
+
+
+class DryRunQuestion(Struct, frozen=True):
+    """One write as its tool would send it, to be tried as a dry run. It may hold secrets."""
+
+    verb: Verb
+    """The kind of request. A client-side apply or an edit is a "merge". An "apply" is server-side.
+
+    With "get", the workload is only read, so that a pod of its unchanged template can be tried.
+    """
+    document: Value
+    namespace: str
+    last: Value | None = None
+    """The previous version. A merge removes the fields that this has and `document` lacks.
+
+    If it is None, the previous version comes from kubectl's last-applied annotation.
+    """
+    manager: str = ""
+    forces_conflicts: bool = False
+    knows_tool: bool = False
+    """Whether the tool is known, and so its manager and whether it forces conflicts."""
+    is_strict: bool = False
+    may_fill_in: bool = False
+    """Whether a pipeline may still replace variables in the document."""
+    with_pod: bool = False
+    """Whether to try a pod of the workload's template too."""
+    lacking: tuple[str, ...] = ()
+    """The pod's fields, such as "serviceAccountName", that name an object which is still missing.
+
+    Only the change creates that object, so the pod is tried without these fields.
+    """
+    claims_for: str = ""
+    """The name of a StatefulSet's new pod, whose claims are tried too; else empty."""
+
+    def __repr__(self) -> str:
+        return f"DryRunQuestion({self.verb})"
+
+    @property
+    def key(self) -> bytes:
+        """The key of this question's answer in `Snapshot.dry_runs`."""
+        return json.dumps(as_document(self), sort_keys=True, default=str).encode()
+
+
+class DryRunAnswer(Record):
+    """The server's replies to a question. They have no bodies, and secrets in them are masked."""
+
+    of_object: Reply
+    """The reply to the write itself."""
+    pod_reply: Reply | None = None
+    """The reply for a pod of the workload's template; None if no pod was tried."""
+    pod: Pod | None = None
+    """That pod with the changes that admission has made, such as injected containers."""
+
+
+def dry_run_question_for(
+    write: Write, proposal: Proposal, first: Snapshot, now: Snapshot
+) -> DryRunQuestion | None:
+    """Return the dry run for a write; None if the real server cannot be asked about it."""
+    name = write.name
+    method = proposal.method.dry_run_method or proposal.method
+    # The real server does not have a namespace that only an earlier step creates.
+    is_new_namespace = (
+        name.namespace and first.all(Namespace) and not first.get(Namespace, name.namespace)
+    )
+    is_edit = proposal.manifest is None  # a command such as `kubectl set image`
+    # kubectl scale writes to a subresource, which takes other rights.
+    is_scaling = is_edit and [change.path for change in write.changes] == [("spec", "replicas")]
+    if write.is_malformed or is_new_namespace or is_scaling:
+        return None
+
+    verb = _verb_of(method)
+    document = proposal.manifest or proposal.after
+    last = proposal.last
+    # `is_whole` says that all fields of the old version are known. `is_stored` says that it is the
+    # cluster's object, and not just the last manifest.
+    is_result_exact = proposal.is_whole or is_edit
+    if verb == "merge" and proposal.before and proposal.is_stored and is_result_exact:
+        # The merge has been computed already, so the patch is the difference of the two versions.
+        document = proposal.after
+        last = proposal.before
+
+    old_templates = templates_of(write.old) if isinstance(write.old, PodOwner) else ()
+    new_templates = templates_of(write.new) if isinstance(write.new, PodOwner) else ()
+    with_pod = len(new_templates) == 1 and (
+        old_templates != new_templates or write.may_hide_rollout
+    )
+    creates_pod = with_pod or (isinstance(write.new, Pod) and write.old is None)
+    pod_spec = pod_spec_in(proposal.after) if creates_pod else None
+
+    tool = method.tool or UNKNOWN_TOOL
+    usual_manager = _KUBECTL_MANAGERS[verb] if tool in (KUBECTL, UNKNOWN_TOOL) else tool.manager
+    return DryRunQuestion(
+        verb=verb,
+        document=_as_sent(document, method.added_metadata or {}),
+        namespace=name.namespace,
+        last=last and _as_sent(last, {}),
+        manager=method.manager or usual_manager,
+        forces_conflicts=method.forces_conflicts,
+        knows_tool=tool is not UNKNOWN_TOOL,
+        is_strict=method.is_strict,
+        may_fill_in=method.may_replace_variables,
+        with_pod=with_pod,
+        lacking=tuple(_references_to_new_objects(pod_spec, name.namespace, first, now)),
+        claims_for=_pod_with_new_claims(write, first),
+    )
+
+
+def _verb_of(method: WriteMethod) -> Verb:
+    if method.creates:
+        return "create"
+    if method.replaces:
+        return "replace"
+    return "apply" if method.server_side else "merge"
+
+
+def question_for_next_pod(write: Write, first: Snapshot) -> DryRunQuestion:
+    """Return the dry run for a workload that gets more pods, while its template stays the same."""
+    kind = BY_TYPE[type(write.item)]
+    name = write.name
+    document = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {"name": name.name}}
+    claims_for = _pod_with_new_claims(write, first)
+    return DryRunQuestion("get", document, name.namespace, with_pod=True, claims_for=claims_for)
+
+
+def _pod_with_new_claims(write: Write, first: Snapshot) -> str:
+    """Return the name of a StatefulSet's last pod if any of its claims is missing; else empty."""
+    workload = write.new
+    if not (isinstance(workload, Workload) and workload.claim_templates and workload.replicas):
+        return ""
+    last_pod = f"{workload.name}-{workload.first_ordinal + workload.replicas - 1}"
+    for template in workload.claim_templates:
+        claim_key = f"{workload.namespace}/{template.metadata.name}-{last_pod}"
+        if not first.get(PersistentVolumeClaim, claim_key):
+            return last_pod
+    return ""
+
+
+def _as_sent(document: Value, marks: Value) -> Value:
+    """Return a document without its status, the server's metadata and kschedx's annotations.
+
+    `marks` has the "labels" and "annotations" that the deploy tool would add.
+    """
+    all_metadata = document.get("metadata") or {}
+    sent_keys = ("name", "namespace", *WRITABLE_METADATA)
+    metadata = {key: all_metadata[key] for key in sent_keys if key in all_metadata}
+    metadata |= {key: (metadata.get(key) or {}) | added for key, added in marks.items() if added}
+    if annotations := metadata.get("annotations"):
+        metadata["annotations"] = {
+            key: text for key, text in annotations.items() if not key.startswith("kschedx.io/")
+        }
+    without_status = {key: value for key, value in document.items() if key != "status"}
+    return without_status | {"metadata": metadata}
+
+
+def _references_to_new_objects(
+    spec: Value | None, namespace: str, first: Snapshot, now: Snapshot
+) -> Iterator[str]:
+    """Yield the fields of a pod spec that name an object which only the earlier steps create."""
+    kinds_by_field: dict[str, tuple[type[Object], str]] = {
+        "serviceAccountName": (ServiceAccount, f"{namespace}/"),
+        "priorityClassName": (PriorityClass, ""),
+        "runtimeClassName": (RuntimeClass, ""),
+    }
+    for field, (kind, key_prefix) in kinds_by_field.items():
+        key = f"{key_prefix}{value_at(spec, field)}"
+        if now.get(kind, key) and not first.get(kind, key):
+            yield field
+
+
+def with_dry_run_answer(
+    write: Write,
+    question: DryRunQuestion,
+    answer: DryRunAnswer,
+    earlier: EarlierSteps,
+    admissions: tuple[Admission, Admission],
+) -> Write:
+    """Return the write with the result of its dry run, and with the real server's refusal if any.
+
+    `admissions` are kschedx's models of admission before the change and after the earlier steps.
+    """
+    reply = answer.of_object
+    result = DryRunResult(warnings=reply.warnings)
+
+    # If kschedx's own model refuses the pod for the same reason, the server only confirms that.
+    pod_reply = reply if isinstance(write.new, Pod) else answer.pod_reply
+    codes = replayed_codes(pod_reply) if pod_reply else frozenset()
+    admission_before, admission_now = admissions
+    was_replayed = replay_reproduces_refusal(codes, write.new, admission_before)
+    is_confirmed = replay_reproduces_refusal(codes, write.new, admission_now)
+    if pod_reply and is_confirmed:
+        result = replace(result, confirmation=_describe_failure(pod_reply))
+        if pod_reply is reply:  # the written object is the pod itself, so nothing else is to judge
+            return replace(write, dry_run=result)
+    # If the model refuses the pod only before the earlier steps, then these steps end the refusal.
+    steps_before_pod = replace(earlier, ends_refusal=was_replayed)
+    if pod_reply is reply:
+        earlier = steps_before_pod
+
+    refusal = doubt = ""
+    if not reply.succeeds:
+        refusal, doubt = _interpret_failure(reply, write.name, question, earlier)
+    # A write `is_admitted` if it succeeds, or fails only because its name is taken.
+    if reply.is_admitted and not (refusal or doubt):
+        # The server's acceptance settles the problems that kschedx was not sure of.
+        certain_problems = tuple(problem for problem in write.problems if problem.is_certain)
+        result = replace(result, is_accepted=True)
+        if not is_confirmed:
+            result = _with_pod_result(result, question, answer, steps_before_pod)
+        return replace(write, problems=certain_problems, dry_run=result)
+    if refusal and question.may_fill_in and _is_about_variable(reply, question.document):
+        doubt = f'it refuses a variable that may still be filled in: "{reply.message}"'
+    elif refusal:
+        invalid = InvalidField("", refusal, fault=ValidationFault.VALUE)
+        return replace(write, problems=(*write.problems, invalid), dry_run=result)
+    return replace(write, dry_run=replace(result, doubt=doubt))
+
+
+def _is_about_variable(reply: Reply, document: Value) -> bool:
+    """Return whether the server's message quotes a variable in the document, such as ${TAG}."""
+    if document.get("kind") == "Secret":  # The server does not quote the values of a Secret.
+        return bool(placeholders_in(document))
+    return any(reply.message_matches(re.escape(variable)) for variable in placeholders_in(document))
+
+
+def result_for_next_pod(
+    question: DryRunQuestion, answer: DryRunAnswer, written: Collection[ObjectName]
+) -> DryRunResult:
+    """Interpret the answer to `question_for_next_pod`.
+
+    `written` are the objects that the change writes, which may take away a reason for a refusal.
+    """
+    if not answer.of_object.succeeds:
+        return DryRunResult(doubt=answer.of_object.message)
+    return _with_pod_result(DryRunResult(is_accepted=True), question, answer, EarlierSteps(written))
+
+
+def _with_pod_result(
+    result: DryRunResult, question: DryRunQuestion, answer: DryRunAnswer, earlier: EarlierSteps
+) -> DryRunResult:
+    """Return `result` with the outcome of the dry run for the workload's pod."""
+    if (reply := answer.pod_reply) is None or reply.succeeds:
+        return replace(result, pod=answer.pod)
+    if reply.message_matches(REFUSED_BY_QUOTA):
+        return result  # Only the simulation knows which old pods go first and free their quota.
+    if reply.message_matches("cannot create resource"):
+        # The user lacks a right that the controller has.
+        return replace(result, doubt="you may not create the pod that would show its admission")
+    earlier = replace(earlier, has_changed_object=False)  # no earlier step has made this pod
+    refusal, doubt = _interpret_failure(
+        reply, ObjectName("Pod", question.namespace, ""), question, earlier
+    )
+    return replace(
+        result,
+        pod_refusal=refusal,
+        doubt=doubt,
+        pod_codes=replayed_codes(reply),
+        is_pod_untested=not (refusal or doubt),
+    )
+
+
+def _interpret_failure(
+    reply: Reply, name: ObjectName, question: DryRunQuestion, earlier: EarlierSteps
+) -> tuple[str, str]:
+    """Return (refusal, doubt) for a failed dry run. Each is a clause for the user, or is empty.
+
+    There is a refusal if the real request would fail too, and a doubt if that is not known. Both
+    are empty if the earlier steps take away the reason for the failure.
+    """
+    if not reply.status:  # The request was not sent, or got no usable answer.
+        return "", reply.message
+    quoted = f'"{reply.message}"'
+    # The server reports a wrong field in a server-side apply as its own error, but it is a refusal.
+    is_server_fault = reply.is_server_fault and not reply.message_matches("failed to create typed")
+    if is_server_fault or reply.message_matches("does not support dry run"):
+        return "", f"it answers {quoted}"
+    if earlier.resolve_refusal(reply, name):
+        return "", ""
+    if earlier.may_resolve_refusal(reply, name):
+        return "", f"without the earlier steps, it answers {quoted}"
+    if question.lacking and name.kind == "Pod":
+        return "", (
+            f"its pod was tried without the {question.lacking[0]} that does not exist yet, "
+            f"and got {quoted}"
+        )
+    if reply.message_matches("^Apply failed with") and not question.knows_tool:
+        return "", f"if your tool applies as {question.manager} without force, it answers {quoted}"
+    return _describe_failure(reply), ""
+
+
+def _describe_failure(reply: Reply) -> str:
+    return f'its dry run fails with "{reply.message}"'
+
+
+def with_real_pod(item: W, result: DryRunResult) -> W:
+    """Return the workload with the result of its pod's dry run in an annotation of its template.
+
+    The simulation then refuses the workload's new pods, or changes them, as the real server did.
+    """
+    if result.pod_refusal:
+        return item.with_template_annotation(INVALID_POD_ANNOTATION, result.pod_refusal)
+    if result.pod is None:
+        return item
+    real = RealPod(PodTemplate(spec=item.template.spec), result.pod)
+    return item.with_template_annotation(REAL_POD_ANNOTATION, json.dumps(as_document(real)))

@@ -1,0 +1,1 @@
+"""Merges a manifest or a patch into a stored object, and finds what has changed."""

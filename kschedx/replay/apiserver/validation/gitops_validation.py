@@ -1,0 +1,124 @@
+"""Validates an object of Argo CD or Flux, such as an Application, as its CRD and its tool do.
+
+The result lists the fields at fault. A value that is still a variable or a template is left alone.
+`gitops_rules.py` has the rules.
+"""
+
+from collections.abc import Iterable, Iterator
+from enum import Enum, auto
+from typing import NamedTuple
+
+from kschedx.base.record import replace
+from kschedx.input.repository.helm import UNKNOWN_VALUE
+from kschedx.model.api.schema import ANY, Value, gitops_schema_of
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.replay.apiserver.validation.fields import SchemaCheck
+from kschedx.replay.apiserver.validation.formats import DNS_SUBDOMAIN
+from kschedx.replay.apiserver.validation.gitops_rules import RULES
+from kschedx.replay.apiserver.validation.refusals import is_placeholder
+from kschedx.replay.apiserver.validation.rules import RuleViolation, TextRule, values_at
+
+
+class Consequence(Enum):
+    """What a fault does to an object."""
+
+    NOT_STORED = auto()
+    """The API server refuses the object."""
+    NOT_DEPLOYED = auto()
+    """The object is stored, but the tool's controller refuses it."""
+    UNKNOWN_FIELD = auto()
+    """The field is dropped or refused, unless a newer version of the tool has it."""
+
+
+class GitOpsFault(NamedTuple):
+    """A field at fault, and what becomes of its object."""
+
+    violation: RuleViolation
+    consequence: Consequence
+
+
+def faults_in(document: Value) -> list[GitOpsFault]:
+    """Return the faults of an object, one for each field; none if its version is not known."""
+    kind = str(document.get("kind"))
+    schema = gitops_schema_of(str(document.get("apiVersion")), kind)
+    if schema is ANY:
+        return []
+    checked = SchemaCheck(document, schema)
+    faults = [GitOpsFault(wrong, Consequence.NOT_STORED) for wrong in checked.wrong_types]
+    faults += _broken_rules(kind, checked.pruned)
+    if kind == "ApplicationSet":
+        faults += _faults_of_template(checked.pruned)
+    # A value of a wrong type was pruned, which must not make it count as missing too.
+    with_wrong_type = {wrong.steps[:-1] for wrong in checked.wrong_types}
+    faults = [
+        fault
+        for fault in faults
+        if not fault.violation.is_absence
+        or with_wrong_type.isdisjoint((fault.violation.steps, fault.violation.steps[:-1]))
+    ]
+    # A key such as $patch is an instruction for kustomize.
+    unknown = (field for field in checked.unknown if not field.subject.startswith("$"))
+    faults += (GitOpsFault(field, Consequence.UNKNOWN_FIELD) for field in unknown)
+    return _certain_and_distinct(faults)
+
+
+def faults_in_name(document: Value) -> list[GitOpsFault]:
+    """Return the fault of an object's name, if the API server refuses that."""
+    violations = TextRule("metadata.name", DNS_SUBDOMAIN).problems(document)
+    return _certain_and_distinct(GitOpsFault(each, Consequence.NOT_STORED) for each in violations)
+
+
+def faults_in_generated(application: Value) -> list[GitOpsFault]:
+    """Return the faults of an Application that a set generates, at their paths in that set.
+
+    The controller writes it from a Go type, which has all required fields and no unknown ones.
+    """
+    faults = [
+        fault for fault in faults_in(application) if fault.consequence is Consequence.NOT_DEPLOYED
+    ]
+    return list(map(_in_template, (*faults_in_name(application), *faults)))
+
+
+def _broken_rules(kind: str, document: Value) -> Iterator[GitOpsFault]:
+    for row in RULES[kind]:
+        consequence = Consequence.NOT_DEPLOYED if row.is_of_controller else Consequence.NOT_STORED
+        yield from (GitOpsFault(violation, consequence) for violation in row.problems(document))
+
+
+def _faults_of_template(application_set: Value) -> Iterator[GitOpsFault]:
+    """Yield the faults that each Application of a set has, whatever its parameters are."""
+    generators = ("spec.generators.*.*", "spec.generators.*.*.generators.*.*")
+    overrides = (
+        template
+        for path in generators
+        for _, template in values_at(application_set, f"{path}.template")
+    )
+    if any(overrides) or value_at(application_set, "spec.templatePatch"):
+        return
+    template = value_at(application_set, "spec.template") or {}
+    for fault in _broken_rules("Application", template):
+        steps = fault.violation.steps
+        # Of two fields that exclude each other, a parameter may leave one empty.
+        siblings = value_at(template, ".".join(str(step) for step in steps[:2]))
+        may_be_empty = fault.violation.why.startswith("is not allowed") and is_placeholder(siblings)
+        if fault.consequence is Consequence.NOT_DEPLOYED and not may_be_empty:
+            yield _in_template(fault)
+
+
+def _in_template(fault: GitOpsFault) -> GitOpsFault:
+    steps = ("spec", "template", *fault.violation.steps)
+    return fault._replace(violation=replace(fault.violation, steps=steps))
+
+
+def _certain_and_distinct(faults: Iterable[GitOpsFault]) -> list[GitOpsFault]:
+    """Return the first fault of each field, unless its value is yet to be filled in."""
+    by_field: dict[object, GitOpsFault] = {}
+    for fault in faults:
+        subject = fault.violation.subject
+        # A variable inside a list or a mapping cannot change the type of that.
+        is_open = not isinstance(subject, dict | list) and (
+            is_placeholder(subject) or UNKNOWN_VALUE in str(subject)
+        )
+        if not is_open:
+            by_field.setdefault(fault.violation.steps, fault)
+    return list(by_field.values())

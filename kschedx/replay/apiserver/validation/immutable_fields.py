@@ -1,0 +1,194 @@
+"""Finds changes to immutable fields in objects other than workloads, and says what to do instead.
+
+For example, the API server refuses a new `roleRef` in a RoleBinding, and the user has to delete the
+binding first. Which changes are refused comes from the table in `update_rules.py`.
+
+The new version is compared with the stored object, as far as the input shows that. A snapshot file
+lacks many fields, and for those the new manifest is compared with the one that was applied last.
+
+In a `Proposal`, `before` and `after` are the two versions as plain values, and `old` and `new` are
+their typed forms, which only some kinds have. `is_stored` says that `before` is the cluster's
+object and not just the last manifest, and `is_whole` that it has all fields. `manifest` is None for
+an edit, such as `kubectl set image`.
+"""
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from kschedx.base.record import replace
+from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import canonical_quantity
+from kschedx.model.api.release import Release
+from kschedx.model.api.schema import Value
+from kschedx.model.api.served_kinds import kind_with_group
+from kschedx.model.api.validation import InvalidField, RefusalAdvice
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.allow_list import apply_allow_list
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.kinds import OTHER_APPLIED_KINDS
+from kschedx.replay.apiserver.merging.differences import FieldChange
+from kschedx.replay.apiserver.objects.documents import (
+    typed_without_defaults,
+    with_string_data_encoded,
+)
+from kschedx.replay.apiserver.proposal import Proposal
+from kschedx.replay.apiserver.validation.claim_sizes import NEW_CLAIM_ADVICE
+from kschedx.replay.apiserver.validation.services import NEW_SERVICE_ADVICE
+from kschedx.replay.apiserver.validation.update_rules import UpdateRules, update_rules
+
+_CRD: Final = "CustomResourceDefinition"
+_ADVICE_INSTEAD_OF_DELETION: Final = {
+    _CRD: RefusalAdvice(
+        "Keep the old value", "deleting the definition deletes all objects of its kind"
+    ),
+    "PersistentVolume": RefusalAdvice(
+        "Add a volume and a claim with other names",
+        "deleting this volume can delete its data",
+        can_keep_old_value=True,
+    ),
+    "PersistentVolumeClaim": NEW_CLAIM_ADVICE,
+    "ResourceClaim": RefusalAdvice("Add a claim with another name", can_keep_old_value=True),
+    "Service": NEW_SERVICE_ADVICE,
+    "VolumeAttributesClass": RefusalAdvice(
+        "Add a class with another name", can_keep_old_value=True
+    ),
+}
+"""The advice for the kinds whose deletion does harm, or waits until nothing uses the object."""
+_CONTAINER_LISTS: Final = (("containers",), ("initContainers",))
+"""The slices `path[1:2]` of the paths that lead into a pod's containers."""
+_BINDINGS: Final = ("ClusterRoleBinding", "RoleBinding")
+
+
+def refused_changes(proposal: Proposal, release: Release) -> Iterator[InvalidField]:
+    """Yield the refused changes of an object, at most one for each top-level field of its spec."""
+    if proposal.before is None:
+        return
+    version = str(proposal.after.get("apiVersion"))
+    kind = str(proposal.after.get("kind"))
+    rules = update_rules(kind_with_group(version, kind), release.minor)
+    changes: list[FieldChange] = []
+    if rules.refused:
+        changes += _refused_against_stored(proposal, rules)
+        changes += _refused_against_last_manifest(proposal, rules)
+    refusals = [InvalidField.changed(change.path, *_displayed_values(change)) for change in changes]
+    if kind == _CRD:
+        refusals += _dropped_versions(proposal.before, proposal.after)
+    # In reverse order, the first refusal of each field overwrites the later ones.
+    first_by_field = {refusal.top_field: refusal for refusal in reversed(refusals)}
+    for refusal in first_by_field.values():
+        yield _with_advice(refusal, proposal.named.object_name)
+
+
+def _displayed_values(change: FieldChange) -> Iterator[Any]:
+    """Yield the old and the new value as a message should show them."""
+    # A pod's resources were compared as numbers of billionths, and become quantities again.
+    is_amount = change.path[1:2] in _CONTAINER_LISTS and "resources" in change.path
+    for value in (change.old, change.new):
+        yield canonical_quantity(f"{value}n") if is_amount and isinstance(value, int) else value
+
+
+def _refused_against_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
+    """Yield the refused changes between the stored object and its new version."""
+    old = proposal.old
+    new = proposal.new
+    # Claims and Services (`OTHER_APPLIED_KINDS`) have their own rules in claims.py and services.py.
+    if isinstance(new, OTHER_APPLIED_KINDS) or not proposal.is_stored:
+        return
+    before = proposal.before or {}
+    after = proposal.after
+    if old is not None and new is not None and not proposal.is_whole:
+        # Compare only the fields that a snapshot file has, or all others would seem to be new.
+        before = as_document(apply_allow_list(old))
+        after = as_document(apply_allow_list(new))
+    # If the merge had to guess which fields are removed, only what the manifest sets is certain.
+    is_merge_exact = proposal.manifest is None or (proposal.is_whole and proposal.knows_owners)
+    for change in _refused_between(rules, before, after):
+        if is_merge_exact or _is_set_by_manifest(change, proposal):
+            yield change
+
+
+def _is_set_by_manifest(change: FieldChange, proposal: Proposal) -> bool:
+    """Return whether a manifest gives a field another value, rather than leaving it out."""
+    is_known_unset = proposal.is_whole and not isinstance(proposal.new, Pod)
+    if change.new is None or (change.old is None and not is_known_unset):
+        return False
+    if isinstance(proposal.new, Pod):  # Admission has added to a pod's lists, such as tolerations.
+        return not isinstance(change.new, list)
+    return _value_at_change(proposal.manifest, change) not in (None, "")
+
+
+def _refused_against_last_manifest(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
+    """Yield the refused changes since the last manifest, for a partly known stored object."""
+    last = proposal.last
+    manifest = proposal.manifest
+    new = proposal.new
+    is_fully_compared = (
+        proposal.is_stored and proposal.is_whole and not isinstance(new, OTHER_APPLIED_KINDS)
+    )
+    if last is None or manifest is None or is_fully_compared:
+        return
+    stored = proposal.before if proposal.is_stored else {}
+    # In a claim or a Service, the fields that kschedx's type has are left to the kind's own rules.
+    typed_parts: list[Value] = []
+    if isinstance(new, OTHER_APPLIED_KINDS):
+        typed_parts = [
+            as_document(typed_without_defaults(version, type(new))) for version in (last, manifest)
+        ]
+    new_version = proposal.after if new is None else manifest
+    for change in _refused_between(rules, with_string_data_encoded(last), new_version):
+        # The cluster may be ahead of the last manifest.
+        has_value_already = (
+            change.new is not None and _value_at_change(stored, change) == change.new
+        )
+        if has_value_already:
+            continue
+        if all(_value_at_change(part, change) is None for part in typed_parts):
+            yield change
+
+
+def _refused_between(rules: UpdateRules, old: Value, new: Value) -> Iterator[FieldChange]:
+    """Return the refused changes between two versions of an object, outside its metadata."""
+
+    def comparable(document: Value) -> Any:
+        content = {key: value for key, value in document.items() if key != "metadata"}
+        return {"spec": {}} | rules.as_stored(rules.only_fields_with_rules(content))
+
+    return rules.refused_changes(comparable(old), comparable(new))
+
+
+def _value_at_change(value: Value | None, change: FieldChange) -> Any:
+    """Return what another version of the object has at the path of `change`; None if nothing."""
+    return value_at(value, ".".join(change.path))
+
+
+def _dropped_versions(old: Value, new: Value) -> Iterator[InvalidField]:
+    """Yield a refusal if a CustomResourceDefinition loses the version of its stored objects."""
+    old_versions = value_at(old, "spec.versions")
+    new_versions = value_at(new, "spec.versions")
+    if not (isinstance(old_versions, list) and isinstance(new_versions, list) and new_versions):
+        return
+    new_names = [value_at(version, "name") for version in new_versions]
+    for version in old_versions:
+        if value_at(version, "storage") is True and (name := version.get("name")) not in new_names:
+            remedy = RefusalAdvice(
+                "Keep it until its objects are migrated and status.storedVersions lacks it"
+            )
+            yield InvalidField("spec.versions", f"cannot lose the stored version {name}", remedy)
+
+
+def _with_advice(refused: InvalidField, name: ObjectName) -> InvalidField:
+    """Return the refusal with a remedy. For most kinds, that is to delete the object first."""
+    if refused.remedy or name.kind in _ADVICE_INSTEAD_OF_DELETION:
+        return replace(refused, remedy=refused.remedy or _ADVICE_INSTEAD_OF_DELETION[name.kind])
+    namespace = ("-n", name.namespace) if name.namespace else ()
+    remedy = RefusalAdvice(
+        f"Delete the {name.kind} before you apply",
+        kubectl_arguments=("delete", f"{name.kind.lower()}/{name.name}", *namespace),
+        can_keep_old_value=True,
+    )
+    if name.kind in _BINDINGS:
+        remedy = replace(remedy, harm="its subjects lack these rights in between")
+    else:
+        remedy = replace(remedy, note="running pods keep running")
+    return replace(refused, remedy=remedy)

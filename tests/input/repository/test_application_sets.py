@@ -1,0 +1,169 @@
+"""ApplicationSets with list, git and matrix generators are expanded. Others are not checked."""
+
+import pytest
+
+from tests.input.repository.trees import (
+    FINE,
+    TOO_LITTLE,
+    URL,
+    application,
+    application_set,
+    as_yaml,
+    chart,
+    checked,
+    commit,
+    deployment,
+    findings,
+    lines_at_fault,
+    needs_programs,
+    parts,
+    write,
+)
+
+APPS = {f"apps/{name}/a.yaml": deployment(name.lower()[-1]) for name in ("a", "My_B", "c", ".d")}
+SETTINGS = {
+    "env/eu/settings.json": '{"app": {"name": "a"}}',
+    "env/us/x/settings.json": "app: {name: c}",
+}
+LIST = {"list": {"elements": [{"name": "a"}, {"name": "c"}]}}
+
+
+def git(**settings):
+    return {"git": {"repoURL": URL, "revision": "HEAD", **settings}}
+
+
+FOLDERS = git(directories=[{"path": "apps/*"}, {"path": "apps/c", "exclude": True}])
+FILES = git(files=[{"path": "env/*/settings.json"}])
+MATRIX = {"matrix": {"generators": [LIST, git(directories=[{"path": "apps/{{.name}}"}])]}}
+EXPANDED = {
+    "a list": (LIST, "apps/{{name}}", "{{ name }}", ["a", "c"]),
+    "folders": (
+        FOLDERS,
+        "{{path}}",
+        "{{path[0]}}-{{path.basenameNormalized}}",
+        ["apps-a", "apps-my-b"],
+    ),
+    "files": (FILES, "apps/{{app.name}}", "{{path.basename}}", ["eu", "x"]),
+    "Go: folders": (FOLDERS, "{{ .path.path }}", "{{ index .path.segments 1 }}", ["My_B", "a"]),
+    "Go: files": (FILES, "apps/ {{- .app.name }}", "{{ .path.basename }}", ["eu", "x"]),
+    "Go: a matrix": (MATRIX, "{{.path.path}}", "{{.name}}-{{.path.basename}}", ["a-a", "c-c"]),
+    "a prefix and values": (
+        git(directories=[{"path": "apps/a"}], pathParamPrefix="p", values={"v": "{{p.path[1]}}"}),
+        "{{p.path}}",
+        "{{values.v}}",
+        ["a"],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", EXPANDED)
+def test_the_applications_of_a_set(name):
+    generator, path, template, expected = EXPANDED[name]
+    text = application_set([generator], {"path": path}, template, goTemplate=name.startswith("Go"))
+    write(APPS | SETTINGS | {"argo/set.yaml": text})
+
+    assert parts("argo") == {
+        "ApplicationSet argocd/all": "checked",
+        **{f"Application argocd/{each}": "checked" for each in expected},
+    }
+
+
+@pytest.mark.parametrize(
+    ("generator", "more", "reason"),
+    [
+        ({"clusters": {}}, {}, "its field generators.clusters is not read"),
+        (LIST | {"selector": {"matchLabels": {"a": "b"}}}, {}, "generators.selector"),
+        ({"matrix": {"generators": [LIST, {"clusters": {}}]}}, {}, "generators.clusters"),
+        ({}, {}, "a generator is empty"),
+        (LIST, {"name": "{{ .name | slugify }}"}, "its template cannot be evaluated"),
+        (
+            LIST,
+            {"name": "{{ .name | lower }}-{{ .absent }}"},
+            "{{ .absent }} is not a known parameter",
+        ),
+        (
+            LIST,
+            {"name": '{{ default "a" .absent }}', "goTemplateOptions": ["missingkey=error"]},
+            "{{ .absent }} is not a known parameter",
+        ),
+        (LIST, {"name": "{{ .absent }}"}, "{{ .absent }} is not a known parameter"),
+    ],
+)
+def test_what_is_not_expanded_is_named(generator, more, reason):
+    more = {"name": "{{ .name }}", "goTemplate": True} | more
+    write(FINE | APPS | {"argo/set.yaml": application_set([generator], {"path": "apps/a"}, **more)})
+
+    ((rule, message),) = findings("argo", "plain")
+
+    assert (rule, reason in message) == ("not-checked", True)
+
+
+@needs_programs
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ('{{ default "web" .absent }}', "web"),
+        ('{{ dig "team" "none" . }}-{{ .name | lower }}', "none-my_app"),
+        ("{{ .name | normalize }}", "my-app"),
+        (
+            '{{ if .absent }}{{ .absent }}{{ else }}{{ printf "normalize-%d" 1 }}{{ end }}',
+            "normalize-1",
+        ),
+    ],
+)
+def test_functions_of_a_go_template_are_evaluated(name, expected):
+    generator = {"list": {"elements": [{"name": "My_App"}]}}
+    text = application_set([generator], {"path": "apps/a"}, name, goTemplate=True)
+    write(APPS | {"argo/set.yaml": text})
+
+    assert parts("argo")[f"Application argocd/{expected}"] == "checked"
+
+
+@needs_programs
+def test_template_patch_changes_only_the_applications_that_it_selects():
+    generator = {"list": {"elements": [{"name": "one"}, {"name": "two", "namespace": "other"}]}}
+    change = "spec: {destination: {namespace: {{ .namespace }} }}"
+    patch = '{{ if hasKey . "namespace" }}' + change + "{{ end }}"
+    text = application_set(
+        [generator], {"path": "web"}, "{{ .name }}", goTemplate=True, templatePatch=patch
+    )
+    write({"argo/set.yaml": text, "web/web.yaml": deployment().replace("  namespace: prod\n", "")})
+
+    assert checked("argo", "--no-cluster") == ["other/web", "prod/web"]
+
+
+def test_what_is_not_checked_counts_for_its_destination():
+    source, unexpanded = {"repoURL": URL, "path": "apps/a"}, application_set([{"clusters": {}}], {})
+    others = (application(to, to, source=source | {"plugin": {}}) for to in ("east", "west"))
+    write(
+        APPS
+        | {"argo/a.yaml": application("a", "east", source=source) + unexpanded + "".join(others)}
+    )
+
+    assert parts("argo", "--destination=east") == {
+        "Application argocd/a": "checked",
+        "Application argocd/east": "not-checked",
+        "ApplicationSet argocd/all": "not-checked",
+        "Application argocd/west": "excluded",
+    }
+
+
+@needs_programs
+def test_a_chart_gets_the_values_of_each_element():
+    source = {"path": "app", "helm": {"valueFiles": ["{{name}}.yaml"]}}
+    files = chart("app", **{"a.yaml": "{}", "c.yaml": "{}"})
+    commit(files | {"set.yaml": application_set([LIST], source)})
+    write({"app/c.yaml": as_yaml(TOO_LITTLE)})
+
+    assert lines_at_fault(".", "--no-cluster") == [("app/c.yaml", "memory: 512m")]
+    assert checked(".", "--base-ref", "HEAD") == ["prod/c"]
+
+
+@needs_programs
+def test_a_new_folder_is_a_new_application():
+    commit(
+        APPS | {"argo/set.yaml": application_set([FOLDERS], {"path": "{{path}}"}, "{{path[1]}}")}
+    )
+    write({"apps/e/a.yaml": deployment("e")})
+
+    assert checked("argo", "--base-ref", "HEAD") == ["prod/e"]

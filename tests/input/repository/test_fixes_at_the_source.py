@@ -1,0 +1,133 @@
+"""A fix mends the line that is wrong, says so once, and does not hide the mistake."""
+
+import pytest
+
+from tests.input.repository.trees import (
+    as_yaml,
+    check,
+    commit,
+    flux_kustomization,
+    needs_git,
+    needs_programs,
+    patched,
+    report,
+    write,
+)
+
+pytestmark = [needs_git, needs_programs]
+CHANGE = ".", "--no-cluster", "--base-ref", "HEAD"
+KUSTOMIZATION = {"app/kustomization.yaml": "resources: [all.yaml]\n"}
+FLUX = KUSTOMIZATION | {"sync.yaml": flux_kustomization("app", "app")}
+
+
+def workload(name="web", container=None, pod=None, **spec):
+    labels = {"app": name}
+    containers = [{"name": "main", "image": "app:1", **(container or {})}]
+    template = {"metadata": {"labels": labels}, "spec": {"containers": containers, **(pod or {})}}
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": name, "namespace": "prod"},
+        "spec": {"replicas": 3, **spec, "selector": {"matchLabels": labels}, "template": template},
+    }
+
+
+def with_volume(**source):
+    return {"app/all.yaml": as_yaml(workload(pod={"volumes": [{"name": "login", **source}]}))}
+
+
+def texts_of(fix, label):
+    return [row["text"] for row in fix["rows"] if row["label"] == label and row["text"]]
+
+
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [
+        ({"secretRef": {"name": "login"}}, ["+ secret:", "+ secretName: login"]),
+        ({"secret": {"name": "login"}}, ["+ secretName: login"]),
+        ({"configMapRef": {"name": "login"}}, ["+ configMap:"]),
+    ],
+)
+def test_a_reference_in_the_words_of_another_field_is_translated(source, expected):
+    commit(FLUX | with_volume(configMap={"name": "earlier"}))
+    write(with_volume(**source))
+
+    assert [line for line in patched(*CHANGE) if line.startswith("+")] == expected
+
+
+def test_leaving_out_the_only_source_of_a_volume_is_harm_and_no_patch():
+    commit(FLUX | with_volume(configMap={"name": "login"}))
+    write(with_volume(vault={"name": "login"}))
+
+    code, patch, errors = check(*CHANGE, "--diff")
+
+    assert (code, patch) == (1, "")
+    assert "Harm    volume login then has no source, so it is an empty folder" in errors
+    assert "fix 1 does harm" in errors
+
+
+@pytest.mark.parametrize(
+    ("request_now", "order"),
+    [("5120Mi", ["requests", "limits"]), ("768Mi", ["limits", "requests"])],
+)
+def test_a_higher_limit_is_offered_once_and_after_the_undoing_of_a_slip(request_now, order):
+    def with_request(amount):
+        resources = {"requests": {"memory": amount}, "limits": {"memory": "512Mi"}}
+        return {"app/all.yaml": as_yaml(workload(container={"resources": resources}))}
+
+    commit(KUSTOMIZATION | with_request("256Mi"))
+    write(with_request(request_now))
+
+    (problem,) = report(*CHANGE)["problems"]
+
+    diffs = [fix["diffs"][0] for fix in problem["fixes"]]
+    assert [diff["path"].rpartition(".")[2] for diff in diffs[:2]] == order
+    assert all(diffs.count(diff) == 1 for diff in diffs)
+
+
+def test_one_invalid_value_of_a_chart_is_one_problem_whose_fix_changes_that_value():
+    labels = {"owner": "OWNER"}
+    web = workload()
+    web["metadata"]["labels"] = labels
+    web["spec"]["template"]["metadata"] = {"labels": {"app": "web", **labels}}
+    metadata = {"name": "web", "namespace": "prod", "labels": dict(labels)}
+    settings = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}
+    commit(
+        {
+            "app/Chart.yaml": "apiVersion: v2\nname: app\nversion: 1.0.0\n",
+            "app/templates/all.yaml": as_yaml(settings, web).replace(
+                "OWNER", "{{ .Values.owner }}"
+            ),
+            "app/values.yaml": "owner: growers\n",
+        }
+    )
+    write({"app/values.yaml": "owner: The Growers\n"})
+
+    (problem,) = report(*CHANGE)["problems"]
+
+    (fix,) = problem["fixes"]
+    assert len(problem["objects"]) == 3
+    assert fix["result"] == "the change is then OK (simulated)"
+    assert texts_of(fix, "In git") == ["change app/values.yaml:1"]
+    assert patched(*CHANGE) == ["app/values.yaml", "-owner: The Growers", "+owner: growers"]
+
+
+def test_a_fix_for_two_objects_names_the_line_of_each_and_its_own_first():
+    def both(replicas, image):
+        spec = {"replicas": replicas, "strategy": {"rollingUpdate": {"maxUnavailable": 1}}}
+        texts = (as_yaml(workload(name, {"image": image}, **spec)) for name in ("web", "api"))
+        return "---\n".join(texts)
+
+    text = both(1, "app:2")
+    commit(KUSTOMIZATION | {"app/all.yaml": both(3, "app:1")})
+    write({"app/all.yaml": text})
+    web, api = (
+        f"app/all.yaml:{number}"
+        for number, line in enumerate(text.splitlines(), 1)
+        if "maxUnavailable" in line
+    )
+
+    findings = [finding for finding in report(*CHANGE)["findings"] if finding["fixes"]]
+
+    places = {each["object"]["name"]: texts_of(each["fixes"][0], "In git")[0] for each in findings}
+    assert places == {"web": f"change {web} and {api}", "api": f"change {api} and {web}"}
