@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Annotated, NamedTuple
 import typer
 
 from kschedx.base.errors import UsageError
-from kschedx.base.record import replace
 from kschedx.cli.arguments.completion import complete_workload
 from kschedx.cli.arguments.kubectl_options import hidden_option
 from kschedx.cli.arguments.options import (
@@ -302,6 +301,8 @@ def simulate_upgrade(
         manifests = _read_change(
             to, base, prune, default_namespace, sources=sources, display=display
         )
+        from kschedx.base.record import replace  # it loads msgspec, which --help does not need
+
         change = replace(change, to=manifests)
         # This contacts the API server only with --dry-run=server or --read-keys.
         snapshot = live.ask(
