@@ -76,9 +76,10 @@ def _may_be_partial(item: GitOpsObject, faults: list[GitOpsFault]) -> bool:
     """Return whether an object may well be a patch, or a base that patches complete."""
     if item.is_final:
         return False
-    # Flux applies its own objects, often with patches that add defaults to all of them. But people
-    # apply an Application by hand, so one that lacks only a single field is probably meant whole.
-    return _tool_of(item) == "Flux" or sum(map(_may_be_filled_in, faults)) > 1
+    # Flux applies its own objects, often with patches that add defaults to all of them. Without
+    # such patches, an object that lacks only a single field is probably meant whole.
+    may_get_defaults = _tool_of(item) == "Flux" and item.may_be_overridden
+    return may_get_defaults or sum(map(_may_be_filled_in, faults)) > 1
 
 
 def _may_be_filled_in(fault: GitOpsFault) -> bool:

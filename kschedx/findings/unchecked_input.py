@@ -16,7 +16,6 @@ from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, RiskTopic
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import finding_of
-from kschedx.input.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
@@ -29,7 +28,7 @@ _CREATED_BY_OPERATOR: Final = "only an operator knows the pods of a custom resou
 _REASON_BY_KIND: Final = {"ApplicationSet": "the Applications that it generates are not rendered"}
 """The reason to give instead of `_CREATED_BY_OPERATOR`, by the kind of the custom resource."""
 _CHECK_ITS_WORKLOADS: Final = "once it is deployed, check its pods with kschedx why"
-_REMEDY_BY_KIND: Final = {"ApplicationSet": RENDER_IT_YOURSELF}
+_REMEDY_BY_KIND: Final = {"ApplicationSet": "name its file or folder, so that it is rendered"}
 """The remedy to give instead of `_CHECK_ITS_WORKLOADS`, by the kind of the custom resource."""
 _FIX_FOR_MISSING_PATH: Final = (
     "Restore that path, remove its entry, or leave this part out with --exclude"

@@ -37,6 +37,7 @@ from kschedx.input.repository.go_templates import (
     ACTION,
     Parameters,
     evaluate,
+    require_parameters,
     unknown_parameter_error,
 )
 from kschedx.input.repository.plain_values import format_scalar, scalar_addresses, value_in
@@ -233,8 +234,9 @@ class Expansion:
 
     def _needs_evaluation(self, text: str) -> bool:
         """Return whether a text is a Go template that does more than look up parameters."""
-        actions = (" ".join(action.split()) for action in ACTION.findall(text))
-        return self._uses_go_template and not all(map(_PARAMETER.fullmatch, actions))
+        actions = [" ".join(action.split()) for action in ACTION.findall(text)]
+        are_lookups = len(actions) == text.count("{{") and all(map(_PARAMETER.fullmatch, actions))
+        return self._uses_go_template and not are_lookups
 
     def _fill_in(
         self, template: Any, parameters: Parameters, evaluated: Mapping[str, str] | None
@@ -248,6 +250,7 @@ class Expansion:
         def replacement_for(action: re.Match[str]) -> str:
             text = self.value_of(action[1], parameters)
             if text is None and self._uses_go_template and evaluated is not None:
+                require_parameters(action[0], parameters, is_strict=self._is_strict)
                 raise unknown_parameter_error(action[1])
             return action[0] if text is None else text
 

@@ -20,7 +20,13 @@ from kschedx.input.repository.charts import Chart
 from kschedx.input.repository.downloads import Downloads
 from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.plain_values import ABSENT, value_in
-from kschedx.input.repository.problems import OutOfReachError, RenderError
+from kschedx.input.repository.problems import (
+    EXPAND_IT_YOURSELF,
+    NotRenderedError,
+    OutOfReachError,
+    RenderError,
+    SetupError,
+)
 from kschedx.input.repository.tree import File
 from kschedx.model.api.release import Release
 from kschedx.model.snapshot.snapshot import Source
@@ -34,6 +40,10 @@ _FIELD: Final = lazy_compile(rf"{_QUOTED}|(?<![\w)])((?:\.[A-Za-z_]\w*)+)")
 _NORMALIZE: Final = lazy_compile(rf"{_QUOTED}|(?<![\w.$])(normalize)\b")
 _GUARD: Final = lazy_compile(r"\b(hasKey|range|with)\b")
 """Matches what may keep a template from reading a parameter, or gives the dot another value."""
+_SHORT_CIRCUIT: Final = lazy_compile(r"\b(and|or)\b")
+_SYNTAX_ERROR: Final = lazy_compile(r"(?s)cannot parse template .*template: [^\s:]+:\d+: ([^\n]+)")
+"""Matches helm's message for a text that `tpl` cannot parse. The group is the reason."""
+_MAX_EXCERPT: Final = 60
 _CHART: Final = {
     CHART_FILE: b"{apiVersion: v2, name: templates, version: 1.0.0}",
     "templates/results.yaml": b"""
@@ -56,7 +66,7 @@ results:
 def evaluate(
     texts: Sequence[str], parameter_sets: Sequence[Parameters], *, is_strict: bool
 ) -> list[dict[str, str]]:
-    """Return for each set of parameters the result of each text. Raises OutOfReachError.
+    """Return for each set of parameters the result of each text. Raises NotRenderedError.
 
     `is_strict` is the option missingkey=error, with which Argo CD fails for an absent parameter.
     """
@@ -64,32 +74,48 @@ def evaluate(
         return [{} for _ in parameter_sets]
     for text in texts:
         for parameters in parameter_sets:
-            _require_parameters(text, parameters, is_strict=is_strict)
+            require_parameters(text, parameters, is_strict=is_strict)
     for_helm = [ACTION.sub(_with_included_functions, text) for text in texts]
     try:
         results = _run_helm(as_json({"texts": for_helm, "parameters": parameter_sets}))
     except RenderError as error:
-        raise OutOfReachError(f"its template cannot be evaluated: {error}") from None
+        raise _translate_error(error) from None
     return [dict(zip(texts, row, strict=True)) for row in results]
 
 
+def _translate_error(error: RenderError) -> NotRenderedError:
+    """Return a RenderError if Argo CD cannot parse a template either, and else OutOfReachError."""
+    syntax = _SYNTAX_ERROR.search(str(error.__cause__))
+    if syntax and "slugify" not in syntax[1]:
+        return RenderError(printable(f"its template is not valid: {syntax[1][:_MAX_EXCERPT]}"))
+    why = str(error) if isinstance(error, SetupError) else "helm cannot evaluate its template"
+    return OutOfReachError(why, EXPAND_IT_YOURSELF)
+
+
 def unknown_parameter_error(action: str) -> OutOfReachError:
-    """Return the error for an action, given without its braces, that reads an absent parameter."""
-    excerpt = " ".join(action.split())[:60]
-    return OutOfReachError(printable(f"its template {{{{ {excerpt} }}}} is not a known parameter"))
+    """Return the error for an action, given without its braces, whose value is not known."""
+    excerpt = " ".join(action.split())[:_MAX_EXCERPT]
+    why = printable(f"its template {{{{ {excerpt} }}}} is not a known parameter")
+    return OutOfReachError(why, f"correct it if it is mistyped, or {EXPAND_IT_YOURSELF}")
 
 
-def _require_parameters(text: str, parameters: Parameters, *, is_strict: bool) -> None:
-    """Raise OutOfReachError if Argo CD would fail or print "<no value>", unlike Helm."""
+def require_parameters(text: str, parameters: Parameters, *, is_strict: bool) -> None:
+    """Raise NotRenderedError if Argo CD would fail or print "<no value>", unlike Helm."""
     actions = ACTION.findall(text)
     if any(map(_GUARD.search, actions)):
         return
-    is_conditional = any(action.startswith("if") for action in actions)
+    is_reached = True  # whether the action is certain to be evaluated
     for action in actions:
+        is_reached &= not _SHORT_CIRCUIT.search(action)
         for field in filter(None, _FIELD.findall(action)):
-            is_absent = value_in(parameters, tuple(field.split(".")[1:])) is ABSENT
-            if is_absent and (is_strict or (field == action and not is_conditional)):
+            if value_in(parameters, tuple(field.split(".")[1:])) is not ABSENT:
+                continue
+            if is_strict and is_reached:
+                why = f"its template reads {field}, which a generator does not set"
+                raise RenderError(printable(f"{why} (missingkey=error)"))
+            if is_strict or (is_reached and field == action):
                 raise unknown_parameter_error(field)
+        is_reached &= not action.startswith("if")
 
 
 def _with_included_functions(action: re.Match[str]) -> str:

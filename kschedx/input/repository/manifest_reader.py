@@ -104,8 +104,7 @@ class ManifestReader:
 
         An error of `new` that the base has too is turned into a report of something not checked.
         """
-        broken_files = {failure.folder for failure in new.unrendered if failure.tool == FILE}
-        base = self._read_base(cluster, broken_files, around)
+        base = self._read_base(cluster, new.unrendered, around)
         old_failures = [
             failure for failure in new.unrendered if any(map(failure.fails_like, base.unrendered))
         ]
@@ -146,22 +145,26 @@ class ManifestReader:
                 yield from (self._repository.display_path(path) for path, _ in same)
 
     def _read_base(
-        self, cluster: ClusterBuilds, broken_files: Collection[str], around: SurroundingObjects
+        self, cluster: ClusterBuilds, failures_now: Sequence[Unrendered], around: SurroundingObjects
     ) -> Manifests:
         """Return the manifests before the change, as far as they can be rendered and read.
 
         An object that is only in the base looks as if the change deleted it. So whatever cannot be
-        read after the change, such as the `broken_files`, is left out of the base too.
+        read after the change, as in `failures_now`, is left out of the base too.
         """
         builds = [
             (part.rendered.old, part.name)
             for part in cluster.parts
             if not part.rendered.has_unknown_objects(part.name) and part.rendered.old
         ]
-        left_out: set[Name | str] = set(broken_files)
+        left_out: set[Name | str] = {each.folder for each in failures_now if each.tool == FILE}
+        invalid_places = {failure.source for failure in failures_now}
         for part in cluster.parts:
             output = part.rendered.new.outputs.get(part.name, BuildOutput())
-            left_out.update(item.name for item in output.items if not item.is_known)
+            for item in output.items:
+                is_invalid = item.source and self.with_shown_path(item.source) in invalid_places
+                if is_invalid or not item.is_known:
+                    left_out.add(item.name)
             left_out.update(_objects_lost_in_new_gaps(part))
         manifests = self._read_builds(builds, (), around, without=left_out)
         written = replace(manifests.written, warnings=self._warnings_on_base(manifests, builds))

@@ -10,6 +10,8 @@ from kschedx.input.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.model.snapshot.snapshot import Source
 
 UNKNOWN_VARIABLE: Final = "the value of a variable is not known"
+EXPAND_IT_YOURSELF: Final = "check a file with the output of argocd appset generate"
+"""The remedy for an ApplicationSet that kschedx cannot expand."""
 
 
 class NotRenderedError(Exception):

@@ -297,7 +297,7 @@ def root_for_left_out_file(tree: Tree, path: str, tool: str) -> Root:
         why = "no kustomization that is rendered lists it"
     else:
         why = "it is a template, or not valid YAML"
-        remedy = RENDER_IT_YOURSELF
+        remedy = f"correct its YAML, or {RENDER_IT_YOURSELF}"
     return Root(tool, path if tool in (FILE, HELMFILE) else folder, (path,), why, remedy)
 
 

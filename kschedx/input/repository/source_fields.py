@@ -14,7 +14,8 @@ from functools import cache
 from typing import Any, Final, NamedTuple
 
 from kschedx.base.words import inflect, join_names, printable
-from kschedx.input.repository.problems import OutOfReachError
+from kschedx.input.files.manifest_builder import RENDER_IT_YOURSELF
+from kschedx.input.repository.problems import EXPAND_IT_YOURSELF, OutOfReachError
 
 
 class Fields(NamedTuple):
@@ -201,4 +202,6 @@ def require_known_fields(kind: str, value: Any, owner: str = "") -> None:
         return
     fields = f"{inflect(len(paths), 'field', 'fields')} {join_names(paths)}"
     subject = f"the {fields} of {owner}" if owner else f"its {fields}"
-    raise OutOfReachError(printable(f"{subject} {inflect(len(paths), 'is', 'are')} not read"))
+    why = printable(f"{subject} {inflect(len(paths), 'is', 'are')} not read")
+    otherwise = EXPAND_IT_YOURSELF if kind == "ApplicationSet" else RENDER_IT_YOURSELF
+    raise OutOfReachError(why, f"correct the field if it is mistyped, or {otherwise}")

@@ -8,10 +8,10 @@ with other values then shows which of them switches it on.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from difflib import SequenceMatcher
 from itertools import accumulate
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
@@ -31,8 +31,13 @@ _KEYWORD: Final = lazy_compile(rb"(if|with|range|define|block|else|end)\b")
 _VALUE: Final = lazy_compile(rb"\.Values\.(\w+(?:\.\w+)*)")
 _FIRST_FIELD: Final = lazy_compile(rb"(?m)^(apiVersion|kind):")
 _PRINTS: Final = lazy_compile(rb"(include|template|toYaml|tpl)\b|\.")
-_PROBE_TEXT: Final = "kschedx-probe"
-_PROBE: Final = b'{{ fail "%s" }}' % _PROBE_TEXT.encode()
+_PRINTS_NOTHING: Final = lazy_compile(rb"/\*|(if|with|range|define|block|else|end|fail)\b")
+_PROBE: Final = b'{{ fail "kschedx-probe-%d" }}'
+_PROBE_MESSAGE: Final = lazy_compile(r"kschedx-probe-(\d+)")
+_ANY_VALUE: Final = "{x}"
+"""An argument of --set, a list with one item, with which `if`, `with` and `range` all run."""
+_MAX_PROBES: Final = 30
+"""How often a template is rendered with probes, before the rest of its changes count as run."""
 _MAX_TEMPLATES: Final = 20
 """How many changed templates are probed. Of the others, only those without output are reported."""
 _MAX_SWITCHES: Final = 4
@@ -48,6 +53,23 @@ class SwitchedOffTemplate(Record):
     remedy: str
 
 
+class _Switch(NamedTuple):
+    """A value that may switch a block on, such as backup.enabled=true."""
+
+    path: str
+    value: str
+
+    def __str__(self) -> str:
+        return f"{self.path}={self.value}"
+
+
+class _Block(NamedTuple):
+    """One branch of an action `if`, `with`, `range` or `define`."""
+
+    start: int
+    condition: bytes
+
+
 class _Template(Record):
     """A template in one rendering of its chart."""
 
@@ -58,13 +80,16 @@ class _Template(Record):
     def file(self) -> File:
         return self.build.chart.files[self.path_in_chart]
 
-    def runs(
-        self, offsets: Sequence[int], renderer: Renderer, settings: Sequence[str] = ()
-    ) -> bool:
-        """Return whether Helm reaches one of these positions, given more arguments of --set."""
+    def first_reached(
+        self, offsets: Collection[int], renderer: Renderer, settings: Sequence[str] = ()
+    ) -> int | None:
+        """Return the first of these positions that Helm reaches; None if it reaches none.
+
+        `settings` are further arguments of --set.
+        """
         content = self.file.content
-        for offset in sorted(set(offsets), reverse=True):
-            content = content[:offset] + _PROBE + content[offset:]
+        for offset in sorted(offsets, reverse=True):
+            content = content[:offset] + _PROBE % offset + content[offset:]
         files = {**self.build.chart.files, self.path_in_chart: replace(self.file, content=content)}
         probed = replace(
             self.build,
@@ -73,11 +98,11 @@ class _Template(Record):
             checks_schema=False,
         )
         error = renderer.outputs([probed.with_files()])[0].error
-        # Other values may make the chart fail elsewhere. The given ones do not, as it has rendered.
-        return error is not None and (not settings or _PROBE_TEXT in str(error.__cause__))
+        probe = _PROBE_MESSAGE.search(str(error.__cause__)) if error else None
+        return int(probe[1]) if probe else None
 
-    def switches(self, offset: int) -> dict[str, bool]:
-        """Return the values in the conditions around a position that are, or may be, booleans."""
+    def switches(self, offset: int) -> list[_Switch]:
+        """Return other values for those in the conditions around a position."""
         match = _TEMPLATE.fullmatch(self.path_in_chart)
         folder = match[1] if match else ""
         subcharts = folder.split("/")[1::2]
@@ -87,19 +112,24 @@ class _Template(Record):
             defaults = {name: defaults}
         outer_defaults = first_mapping(files.get(VALUES_FILE), VALUES_FILE)
         values = merge_values((defaults, outer_defaults, self.build.given_values()))
-        switches = {}
-        for key in _VALUE.findall(b" ".join(_conditions_around(self.file.content, offset))):
+        conditions = b" ".join(
+            block.condition for block in _blocks_around(self.file.content, offset)
+        )
+        switches = []
+        for key in dict.fromkeys(_VALUE.findall(conditions)):
             path = ".".join((*subcharts, key.decode()))
             value = value_at(values, path)
             if isinstance(value, bool) or (value is None and path.endswith(("nabled", "create"))):
-                switches[path] = bool(value)
+                switches.append(_Switch(path, "false" if value else "true"))
+            elif not value:
+                switches.append(_Switch(path, _ANY_VALUE))
         return switches
 
 
 def switched_off_templates(
     base: Tree, roots: Sequence[RenderedRoot], renderer: Renderer
 ) -> Iterator[SwitchedOffTemplate]:
-    """Yield each changed template that renders nothing, or none of whose changed lines is run."""
+    """Yield each changed template that renders nothing, or has changed lines that are not run."""
     renderings = [version for root in roots for version in (root.new, root.old) if version]
     outputs = (output for rendering in renderings for output in rendering.outputs.values())
     with_output = {item.source.file for output in outputs for item in output.items if item.source}
@@ -118,12 +148,12 @@ def switched_off_templates(
             what = "it has changed, but renders nothing"
             offset = _start_of_object(content)
         else:
-            what = "its changed lines are not rendered"
+            what = "a changed line is not rendered"
             old = content_of(base, path)
-            offset = _first_change_if_not_run(old, uses[path], renderer) if may_probe else None
+            offset = _first_change_not_run(old, uses[path], renderer) if may_probe else None
         if offset is not None:
-            settings = _settings_that_reach(uses[path][0], offset, renderer) if may_probe else []
-            yield _describe(path, content[:offset].count(b"\n") + 1, what, settings)
+            switches = _switches_that_reach(uses[path][0], offset, renderer) if may_probe else []
+            yield _describe(path, content[:offset].count(b"\n") + 1, what, switches)
 
 
 def _rendered_templates(rendering: Rendering) -> Iterator[_Template]:
@@ -145,66 +175,92 @@ def _start_of_object(content: bytes) -> int | None:
     return next((action.start() for action in calls), None)
 
 
-def _first_change_if_not_run(
-    old: bytes, uses: Sequence[_Template], renderer: Renderer
-) -> int | None:
-    """Return the position of a template's first change; None if any rendering runs a change."""
+def _first_change_not_run(old: bytes, uses: Sequence[_Template], renderer: Renderer) -> int | None:
+    """Return the position of a template's first change that no rendering runs; None if none."""
     content = uses[0].file.content
-    offsets = _changed_offsets(old, content)
-    if not offsets or not all(_conditions_around(content, offset) for offset in offsets):
-        return None
-    return None if any(template.runs(offsets, renderer) for template in uses) else offsets[0]
+    # The lines of one block run together, so one probe stands for them.
+    offset_by_block: dict[int, int] = {}
+    for offset in _changed_offsets(old, content):
+        if blocks := _blocks_around(content, offset):
+            offset_by_block.setdefault(blocks[-1].start, offset)
+    unreached = set(offset_by_block.values())
+    remaining_uses = list(uses)
+    for _ in range(_MAX_PROBES):
+        if not unreached or not remaining_uses:
+            return min(unreached, default=None)
+        reached = remaining_uses[0].first_reached(unreached, renderer)
+        if reached is None:
+            del remaining_uses[0]
+        else:
+            unreached.discard(reached)
+    return None
 
 
-def _describe(path: str, line: int, what: str, settings: Sequence[str]) -> SwitchedOffTemplate:
-    """Return the report on a template. `settings` switch it on, as in "backup.enabled=true"."""
-    if not settings:
-        remedy = "name only its chart, with --values FILE that switches it on"
-        return SwitchedOffTemplate(path, line, f"{what} with these values", remedy)
-    conditions = join_all([setting.replace("=", " is ") for setting in settings])
-    remedy = f"name only its chart, with --set {','.join(settings)}"
-    return SwitchedOffTemplate(path, line, f"{what} unless {conditions}", remedy)
+def _describe(path: str, line: int, what: str, switches: Sequence[_Switch]) -> SwitchedOffTemplate:
+    """Return the report on a template. `switches` switch it on; they are empty if not known."""
+    conditions = [
+        f"{name} is {'set' if value == _ANY_VALUE else value}" for name, value in switches
+    ]
+    why = f"{what} unless {join_all(conditions)}" if switches else f"{what} with these values"
+    are_booleans = switches and all(switch.value != _ANY_VALUE for switch in switches)
+    option = (
+        f"--set {','.join(map(str, switches))}"
+        if are_booleans
+        else "--values FILE that switches it on"
+    )
+    return SwitchedOffTemplate(path, line, why, f"name only its chart, with {option}")
 
 
-def _settings_that_reach(template: _Template, offset: int, renderer: Renderer) -> list[str]:
-    """Return the arguments of --set with which Helm runs a position; empty if none are found."""
+def _switches_that_reach(template: _Template, offset: int, renderer: Renderer) -> list[_Switch]:
+    """Return the values with which Helm runs a position; empty if none are found."""
+
+    def is_reached_with(switches: Sequence[_Switch]) -> bool:
+        return template.first_reached([offset], renderer, list(map(str, switches))) is not None
+
     switches = template.switches(offset)
-    flipped = {path: f"{path}={str(not is_on).lower()}" for path, is_on in switches.items()}
-    candidates = [[setting] for setting in flipped.values()][:_MAX_SWITCHES]
-    all_on = [flipped[path] for path, is_on in switches.items() if not is_on]
-    if len(all_on) > 1:
-        candidates.append(all_on)
-    if not candidates or template.runs([offset], renderer):  # it is run, but prints no object
+    if not switches or is_reached_with([]):  # it is run, but prints no object
         return []
-    return next((each for each in candidates if template.runs([offset], renderer, each)), [])
+    candidates = [[switch] for switch in switches[:_MAX_SWITCHES]]
+    candidates.append([switch for switch in switches if switch.value != "false"])
+    return next(filter(is_reached_with, candidates), [])
 
 
-def _conditions_around(content: bytes, offset: int) -> list[bytes]:
-    """Return the actions `if`, `with` and `range` that enclose a position, outermost first."""
-    open_blocks: list[bytes] = []
+def _blocks_around(content: bytes, offset: int) -> list[_Block]:
+    """Return the branches of `if`, `with` and `range` that enclose a position, outermost first."""
+    blocks: list[_Block] = []
     for action in _ACTION.finditer(content):
         if action.start() >= offset:
             break
         if not (keyword := _KEYWORD.match(action[1])):
             continue
         if keyword[1] == b"end":
-            del open_blocks[-1:]
+            del blocks[-1:]
         elif keyword[1] != b"else":
-            open_blocks.append(action[1])
-        elif open_blocks:
-            open_blocks[-1] += b" " + action[1]
-    return [block for block in open_blocks if not block.startswith((b"define", b"block"))]
+            blocks.append(_Block(action.start(), action[1]))
+        elif blocks:
+            blocks[-1] = _Block(action.start(), blocks[-1].condition + b" " + action[1])
+    return [block for block in blocks if not block.condition.startswith((b"define", b"block"))]
 
 
 def _changed_offsets(old: bytes, new: bytes) -> list[int]:
-    """Return the positions in `new` before and after each changed line."""
+    """Return where in `new` each changed line prints something, and where lines were removed."""
+    # Comments and the actions that only steer the template are blanked, with the same length.
+    printing = _ACTION.sub(
+        lambda action: b" " * len(action[0]) if _PRINTS_NOTHING.match(action[1]) else action[0], new
+    )
     lines = new.splitlines(keepends=True)
     starts = [0, *accumulate(map(len, lines))]
     matcher = SequenceMatcher(None, old.splitlines(keepends=True), lines, autojunk=False)
     offsets: list[int] = []
     for change, _, _, first, end in matcher.get_opcodes():
-        if change != "equal":
-            offsets += starts[first : end + 1]
+        if change == "delete":
+            offsets.append(starts[first])
+        if change == "equal":
+            continue
+        for number in range(first, end):
+            text = printing[starts[number] : starts[number + 1]].lstrip()
+            if text and not text.startswith(b"#"):
+                offsets.append(starts[number + 1] - len(text))
     return _outside_actions(new, offsets)
 
 

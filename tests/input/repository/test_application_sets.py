@@ -75,15 +75,10 @@ def test_the_applications_of_a_set(name):
         (LIST | {"selector": {"matchLabels": {"a": "b"}}}, {}, "generators.selector"),
         ({"matrix": {"generators": [LIST, {"clusters": {}}]}}, {}, "generators.clusters"),
         ({}, {}, "a generator is empty"),
-        (LIST, {"name": "{{ .name | slugify }}"}, "its template cannot be evaluated"),
+        (LIST, {"name": "{{ .name | slugify }}"}, "helm cannot evaluate its template"),
         (
             LIST,
             {"name": "{{ .name | lower }}-{{ .absent }}"},
-            "{{ .absent }} is not a known parameter",
-        ),
-        (
-            LIST,
-            {"name": '{{ default "a" .absent }}', "goTemplateOptions": ["missingkey=error"]},
             "{{ .absent }} is not a known parameter",
         ),
         (LIST, {"name": "{{ .absent }}"}, "{{ .absent }} is not a known parameter"),
@@ -130,6 +125,41 @@ def test_template_patch_changes_only_the_applications_that_it_selects():
     write({"argo/set.yaml": text, "web/web.yaml": deployment().replace("  namespace: prod\n", "")})
 
     assert checked("argo", "--no-cluster") == ["other/web", "prod/web"]
+
+
+@needs_programs
+@pytest.mark.parametrize(
+    ("more", "rule", "reason"),
+    [
+        (
+            {"name": "{{ .absent }}"},
+            "not-rendered",
+            "reads .absent, which a generator does not set",
+        ),
+        ({"name": '{{ default "a" .absent }}'}, "not-rendered", "(missingkey=error)"),
+        ({"name": "a{{ if false }}{{ .absent }}{{ end }}"}, "not-checked", "not a known parameter"),
+        ({"name": "{{ if .name }}a"}, "not-rendered", "its template is not valid: unexpected EOF"),
+        ({"name": "{{ .name | normalise }}"}, "not-rendered", 'function "normalise" not defined'),
+        ({"name": "{{ .name }"}, "not-rendered", "its template is not valid"),
+        (
+            {"templatePatch": 'spec: {syncPolicy: {automated: {prune: "yes"} } }'},
+            "invalid-manifest",
+            "syncPolicy.automated.prune",
+        ),
+    ],
+)
+def test_template_that_argo_cd_cannot_evaluate_is_an_error(more, rule, reason):
+    more = {
+        "name": "{{ .name }}",
+        "goTemplate": True,
+        "goTemplateOptions": ["missingkey=error"],
+    } | more
+    generator = {"list": {"elements": [{"name": "a"}]}}
+    write(FINE | APPS | {"argo/set.yaml": application_set([generator], {"path": "apps/a"}, **more)})
+
+    [(found_rule, message)] = findings("argo", "plain")
+
+    assert (found_rule, reason in message) == (rule, True)
 
 
 def test_what_is_not_checked_counts_for_its_destination():

@@ -171,6 +171,16 @@ def test_mistyped_path_of_the_only_kustomization_fails_the_change():
     assert "not-rendered" in rules(*SINCE)
 
 
+def test_removal_of_a_required_field_is_a_warning_if_flux_patches_nothing():
+    commit(FINE | OWN_FOLDER)
+    lines = OWN_FOLDER["own.yaml"].splitlines(keepends=True)
+    write({"own.yaml": "".join(line for line in lines if "prune" not in line)})
+
+    [finding] = report(*SINCE)["findings"]
+
+    assert (finding["rule"], finding["severity"]) == ("invalid-manifest", "warning")
+
+
 BROKEN = "resources: [absent.yaml]"
 
 

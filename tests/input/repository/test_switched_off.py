@@ -41,7 +41,7 @@ def change(path, text, **more):
             only_if("if .Values.backup.enabled", only_if("if .Values.backup.remote")),
             "unless backup.enabled is true and backup.remote is true",
         ),
-        (only_if("range .Values.hosts"), "with these values"),
+        (only_if("range .Values.hosts"), "unless hosts is set"),
         (only_if('if and .Values.backup.enabled (eq "a" "b")'), "with these values"),
     ],
 )
@@ -79,7 +79,7 @@ def test_changed_lines_that_are_switched_off_in_a_rendered_template():
     [finding] = report(*SINCE)["findings"]
 
     assert finding["message"].endswith(
-        "changed lines are not rendered unless backup.enabled is true"
+        "a changed line is not rendered unless backup.enabled is true"
     )
     assert finding["place"]["line"] == TEMPLATE.count("\n") + 2
 
@@ -104,6 +104,39 @@ def test_change_that_is_rendered_or_deploys_nothing_is_ok(path, text):
     change(path, text)
 
     assert check(*SINCE).out.startswith("OK: ")
+
+
+@pytest.mark.parametrize(
+    ("condition", "ending"),
+    [
+        ("if .Values.backup.enabled", "backup.enabled is true"),
+        ("with .Values.hosts", "hosts is set"),
+    ],
+)
+def test_new_block_that_is_switched_off_is_not_hidden_by_one_that_runs(condition, ending):
+    commit(chart("app", **{"values.yaml": VALUES + SWITCHES}))
+    running = only_if("if .Values.external", "      hostname: web\n")
+    write(
+        {"app/templates/app.yaml": TEMPLATE + running + only_if(condition, "      subdomain: A\n")}
+    )
+
+    [(_, message)] = findings(*SINCE)
+
+    assert message.endswith(f"a changed line is not rendered unless {ending}")
+
+
+def test_new_test_of_the_values_is_ok():
+    commit(chart("app"))
+    write({"app/templates/app.yaml": TEMPLATE + only_if("if .Values.old", '{{ fail "gone" }}\n')})
+
+    assert check(*SINCE).out.startswith("OK: ")
+
+
+def test_object_that_becomes_invalid_is_not_called_deleted():
+    commit(chart("app"))
+    write({"app/templates/app.yaml": TEMPLATE.replace("image: app:1", "image: [app]")})
+
+    assert [rule for rule, _ in findings(*SINCE)] == ["not-rendered"]
 
 
 def test_service_without_pods_is_no_news_if_only_its_labels_change():

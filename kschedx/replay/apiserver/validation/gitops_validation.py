@@ -71,11 +71,17 @@ def faults_in_name(document: Value) -> list[GitOpsFault]:
 def faults_in_generated(application: Value) -> list[GitOpsFault]:
     """Return the faults of an Application that a set generates, at their paths in that set.
 
-    The controller writes it from a Go type, which has all required fields and no unknown ones.
+    The controller writes it from a Go type, which has all required fields and no unknown ones. A
+    value of a wrong type, which only a templatePatch can add, cannot be read into that type.
     """
-    faults = [
-        fault for fault in faults_in(application) if fault.consequence is Consequence.NOT_DEPLOYED
-    ]
+    schema = gitops_schema_of(str(application.get("apiVersion")), "Application")
+    wrong_types = [] if schema is ANY else SchemaCheck(application, schema).wrong_types
+    faults = _certain_and_distinct(
+        GitOpsFault(wrong, Consequence.NOT_DEPLOYED) for wrong in wrong_types
+    )
+    faults += (
+        each for each in faults_in(application) if each.consequence is Consequence.NOT_DEPLOYED
+    )
     return list(map(_in_template, (*faults_in_name(application), *faults)))
 
 
