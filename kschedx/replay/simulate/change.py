@@ -112,8 +112,9 @@ class Resync(Step):
 
     def perform(self, simulation: Simulation) -> None:
         world = simulation.world
-        for owner in world.store.with_replica_sets(self.owner):
-            world.dirty[owner] = None
+        if self.owner in world.store.workloads:  # an earlier step may have deleted it
+            for owner in world.store.with_replica_sets(self.owner):
+                world.dirty[owner] = None
         simulation.run(None)
 
 
