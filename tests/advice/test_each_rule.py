@@ -120,7 +120,7 @@ def place_taken_by_a_job_with_a_class():
     batch = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": 10}
     items = [*after_deadlock(), batch | {"metadata": {"name": "batch"}}]
     for item in items:
-        if item["kind"] == "Pod" and item["metadata"]["namespace"] == "batch":
+        if item["kind"] == "Pod" and item["metadata"]["name"] == "etl-a":
             item["spec"] |= {"priority": 10, "priorityClassName": "batch"}
     why(items, "sts/db")
 

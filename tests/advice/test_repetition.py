@@ -140,4 +140,4 @@ def test_priority_that_evicts_again_in_each_rollout_says_so(answer):
     (priority,) = (fix for fix in fixes if "priority" in fix.action)
     assert lasts["raise-priority"] is False
     assert priority.rows["Lasts"] == "no: the next rollout evicts pods of default/batch"
-    assert "coming back" not in priority.action
+    assert "lasting fix" not in priority.action

@@ -290,7 +290,16 @@ def test_priority_leads_if_its_victim_gets_another_node():
 
 def test_victims_are_not_certain_if_a_job_replaces_one_while_others_still_preempt():
     items = [node("a"), node("b"), node("c", cpu="2"), deployment("old", "4", "b")]
-    items += [pod("run", "2", on="a", owner=("Job", "run")), deployment("web", "3", "", "")]
+    running = pod("run", "2", on="a", owner=("Job", "run"))
+    template = {"spec": {"containers": running["spec"]["containers"], "restartPolicy": "Never"}}
+    metadata = {"name": "run", "namespace": "default", "uid": "run"}
+    job = {
+        "apiVersion": "batch/v1",
+        "kind": "Job",
+        "metadata": metadata,
+        "spec": {"template": template},
+    }
+    items += [running, job, deployment("web", "3", "", "")]
 
     table = answer(items, "preempt deploy/web").report["victimTable"]
 

@@ -225,4 +225,4 @@ def test_a_pod_that_admission_refuses_is_not_said_to_be_created():
     )
 
     assert "refuses Pod prod/x" in " ".join(said.out.split())
-    assert "still creates" not in said.out
+    assert "the command still" not in said.out

@@ -155,7 +155,7 @@ def test_the_workload_of_an_operator_does_not_take_its_own_room():
     _, out = tried(running(item), "kubectl set image sts/db c=x:2")
 
     assert out.startswith("Caution")
-    assert "another pod arrives" not in out
+    assert "does not exist yet" not in " ".join(out.split())
     assert tried(running(item), "kubectl rollout restart sts/db")[1].startswith("OK")
 
 
