@@ -35,7 +35,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
 from kschedx.replay.apiserver.write import Write
@@ -53,8 +53,9 @@ class WriteManifests(ChangingCommand, kw_only=True):
     """`kubectl apply`, `create` or `replace`. If one object is refused, the others are written."""
 
     method: WriteMethod
-    mode: str = "apply"
-    """One of "apply", "create" and "replace"."""
+    """How a manifest is written over an object that exists."""
+    kubectl_verb: Verb = Verb.APPLY
+    """The verb of kubectl that the command is like. It says if the objects may or must exist."""
     last_applied: Mapping[ObjectName, RequestedObject] = field(default_factory=dict)
     """The manifests that were applied last, if the tool keeps them, as Helm does."""
     known_absent: Collection[ObjectName] = ()
@@ -63,6 +64,10 @@ class WriteManifests(ChangingCommand, kw_only=True):
     @property
     def simulates_operator_resources(self) -> bool:
         return True
+
+    @property
+    def _is_server_side_apply(self) -> bool:
+        return self.kubectl_verb is Verb.APPLY and self.method.mode is ApplyMode.SERVER_SIDE
 
     def send(self, server: ScriptServer) -> Request:
         request = super().send(server)
@@ -76,16 +81,17 @@ class WriteManifests(ChangingCommand, kw_only=True):
         return  # manifests name their objects, so there is no selector that could be wrong
 
     def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
-        if self.mode == "apply" and not value_at(named.manifest, "metadata.name"):
+        if self.kubectl_verb is Verb.APPLY and not value_at(named.manifest, "metadata.name"):
             raise RefusedError(f"{self.name} cannot use generateName", f"use {kubectl('create')}")
         named = self._with_namespace(named, server)
         manifest = dict(named.manifest or {})
-        if is_outline(manifest) or (self.mode != "create" and is_partial_copy(manifest)):
+        creates = self.kubectl_verb is Verb.CREATE
+        if is_outline(manifest) or (not creates and is_partial_copy(manifest)):
             problem = f"the input lacks some fields of {named.object_name}"
             raise UndecidedError(problem, DoubtCode.NOT_READ)
         named = replace(named, manifest=server.corrected(named.object_name, named.manifest))
         # For a kind that snapshots hold, the server itself refuses to create an object twice.
-        creates_twice = self.mode == "create" and server.is_known_to_exist(*named.object_name.parts)
+        creates_twice = creates and server.is_known_to_exist(*named.object_name.parts)
         if creates_twice and named.type is None:
             raise RefusedError(f"{named.object_name} exists already")
 
@@ -104,8 +110,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
         if level := _unchecked_security_level(named, write, server):
             problem = f"the input does not show whether {write.name} passes Pod Security ({level})"
             request.add_doubt(problem, DoubtCode.MAY_BE_REFUSED)
-        is_server_side_apply = self.mode == "apply" and self.method.server_side
-        if is_server_side_apply and write.name in server.with_set_last_applied:
+        if self._is_server_side_apply and write.name in server.with_set_last_applied:
             # It goes by the managedFields, which kubectl apply set-last-applied leaves as they are.
             request.add_doubt(f"what a server-side apply removes from {write.name} is not known")
         if may_create_config_objects(write):
@@ -120,7 +125,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
         """Send one manifest to the server, and return the result. Raises RefusedError."""
         kind = named.kind
         was_read = isinstance(kind, Kind) and named.type and server.snapshot.read(kind.type)
-        if self.mode == "replace" and isinstance(kind, Kind) and was_read:
+        if self.kubectl_verb is Verb.REPLACE and isinstance(kind, Kind) and was_read:
             self._find(named, kind, server)  # raises if there is no object to replace
         # An unknown custom kind may be cluster-scoped, and then needs no namespace.
         is_unknown_custom_kind = isinstance(kind, OtherKind) and kind.is_custom
@@ -129,11 +134,11 @@ class WriteManifests(ChangingCommand, kw_only=True):
         # The simulation does not follow the deletion of an object with the role MAY_CHANGE_PODS.
         # So `create` could wrongly find that such an object exists, and it is applied instead.
         role = role_in_script(kind, named.name)
-        if self.mode == "create" and role is not KindRole.MAY_CHANGE_PODS:
-            return server.create(named, self.method)
+        if self.kubectl_verb is Verb.CREATE and role is not KindRole.MAY_CHANGE_PODS:
+            return server.send(named, replace(self.method, verb=Verb.CREATE))
         last_applied = self.last_applied.get(named.object_name)
         last_manifest = dict(last_applied.manifest or {}) if last_applied else None
-        return server.apply(named, self.method, last_manifest)
+        return server.send(named, self.method, last_manifest)
 
     def _note_config_contents(
         self, write: Write, role: KindRole, server: ScriptServer, request: Request
@@ -147,16 +152,14 @@ class WriteManifests(ChangingCommand, kw_only=True):
             before = contents_before(address, server.snapshot)
             if before is None and write.name in self.known_absent:
                 before = ConfigContents(exists=False, is_new=True)
-            replaces = self.mode != "apply"
+            replaces = self.kubectl_verb is not Verb.APPLY
             request.rewritten[address] = contents_after(write, before, replaces=replaces)
 
     def _possible_refusals(self, write: Write, server: ScriptServer) -> Iterator[str]:
         """Yield a clause for each reason why the real server may refuse an accepted write."""
         method = self.method
         tool = method.tool or KUBECTL
-        stops_at_conflicts = (
-            method.server_side and not method.forces_conflicts and self.mode == "apply"
-        )
+        stops_at_conflicts = self._is_server_side_apply and not method.forces_conflicts
         # `server.edited` has the objects that earlier commands, such as `kubectl patch`, changed.
         if stops_at_conflicts and tool is not KUBECTL and write.name in server.edited:
             yield f"the script's own change of {write.name} may be a conflict for {tool.name}"
@@ -167,7 +170,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
             # This is only a doubt: the cluster may have another range, which cannot be read.
             if port not in _DEFAULT_NODE_PORTS:
                 yield f"the nodePort {port} of {write.name} is outside the usual range"
-        is_new = self.mode == "create" or not server.is_known_to_exist(*write.name.parts)
+        is_new = self.kubectl_verb is Verb.CREATE or not server.is_known_to_exist(*write.name.parts)
         if write.name.kind in CONFIG_KINDS and is_new:
             yield from _describe_full_quotas(write.name, server.snapshot)
 

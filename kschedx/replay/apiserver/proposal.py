@@ -24,7 +24,6 @@ from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.merging.apply import WriteMethod
 from kschedx.replay.apiserver.merging.differences import (
     ADDED_ANNOTATION_PREFIXES,
     FieldChange,
@@ -35,6 +34,7 @@ from kschedx.replay.apiserver.merging.workload_updates import (
     update_of,
     update_of_saved,
 )
+from kschedx.replay.apiserver.method import WriteMethod
 from kschedx.replay.apiserver.objects.documents import (
     typed_with_defaults,
     typed_without_defaults,

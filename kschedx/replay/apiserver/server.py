@@ -9,8 +9,8 @@ kschedx reads, and exists only for some kinds. A "document" is the object as pla
 is "whole" if it has all fields, which a snapshot file does not provide.
 
 `named` is the object that a request names, with its manifest. `named.type` is None if its kind has
-no typed form. `server_side` is True or False if it is known how an apply is sent, and else None.
-A snapshot has `assumed_nodes` if there is no real cluster, as with `check --no-cluster`.
+no typed form. A snapshot has `assumed_nodes` if there is no real cluster, as with
+`check --no-cluster`.
 """
 
 import copy
@@ -56,12 +56,12 @@ from kschedx.replay.apiserver.dry_runs.questions import (
     with_real_pod,
 )
 from kschedx.replay.apiserver.errors import NoNamespaceError, RefusedError
-from kschedx.replay.apiserver.merging.apply import WriteMethod
 from kschedx.replay.apiserver.merging.controller_state import with_state_of_stored
 from kschedx.replay.apiserver.merging.cron_jobs import with_marked_template
 from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
 from kschedx.replay.apiserver.merging.merge import without_ignored_nulls
 from kschedx.replay.apiserver.merging.new_version import StoredObject, propose_version
+from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import (
     add_start_settings,
     containers_in,
@@ -148,19 +148,28 @@ class Server:
                 f"no Namespace {name.namespace} for {name}", code="no-such-object"
             )
 
-    def create(self, named: RequestedObject, method: WriteMethod) -> Write:
-        """Store a new object. Raises RefusedError if it exists."""
-        if self._find(named) is not None:
-            raise RefusedError(f"{named.object_name} exists already")
-        creating = replace(method, creates=True)
-        # A client-side method, as for `kubectl create --save-config`, also records the manifest.
-        return self._write(named, creating, None, is_applied=method.server_side is False)
+    def send(self, named: RequestedObject, method: WriteMethod, last: Value | None = None) -> Write:
+        """Check, merge, validate and store a manifest. `last` is the previous one, if known.
 
-    def apply(
-        self, named: RequestedObject, method: WriteMethod, last: Value | None = None
-    ) -> Write:
-        """Create or update an object from its manifest. `last` is the previous one, if known."""
-        return self._write(named, method, last, is_applied=True)
+        Raises RefusedError if the verb is CREATE and the object exists.
+        """
+        if method.verb is Verb.CREATE and self._find(named) is not None:
+            raise RefusedError(f"{named.object_name} exists already")
+        old = self.stored(named)
+        try:
+            write, manifest = self._check_manifest(Write(old, old, named), method)
+            write = self._merge_and_store(write, replace(named, manifest=manifest), method, last)
+        except WrongTypeError as error:
+            return _with_wrong_type(write, error)
+        except RecursionError as error:
+            raise KschedxError(
+                "nested-too-deep", f"{named.object_name}: nested too deep"
+            ) from error
+        # The next apply needs the manifest. `kubectl create` records it only with --save-config.
+        is_recorded = method.verb is not Verb.CREATE or method.mode is ApplyMode.CLIENT_SIDE
+        if is_recorded and not write.refusals:
+            self.known.remember_manifest(named.object_name, method.tool, manifest)
+        return write
 
     def put(self, added: Snapshot) -> None:
         """Store objects in place of any with their names, without defaults or validation."""
@@ -253,27 +262,6 @@ class Server:
             return known
         return None if item is None else self.known.partial_document_of(item)
 
-    def _write(
-        self, named: RequestedObject, method: WriteMethod, last: Value | None, *, is_applied: bool
-    ) -> Write:
-        """Check, merge, validate and store a manifest.
-
-        With `is_applied`, the manifest is remembered, so that the next apply knows what it drops.
-        """
-        old = self.stored(named)
-        try:
-            write, manifest = self._check_manifest(Write(old, old, named), method)
-            write = self._merge_and_store(write, replace(named, manifest=manifest), method, last)
-        except WrongTypeError as error:
-            return _with_wrong_type(write, error)
-        except RecursionError as error:
-            raise KschedxError(
-                "nested-too-deep", f"{named.object_name}: nested too deep"
-            ) from error
-        if is_applied and not write.refusals:
-            self.known.remember_manifest(named.object_name, method.tool, manifest)
-        return write
-
     def _check_manifest(self, write: Write, method: WriteMethod) -> tuple[Write, Value]:
         """Check a manifest against its schema and against the stored object's identity.
 
@@ -331,7 +319,7 @@ class Server:
                 yield from uid_without_object(manifest)
             return
         yield from outdated_fields(manifest, known.document)
-        if method.is_client_side_apply and method.tool in (KUBECTL, None):
+        if method.may_be_client_side_apply and method.tool in (KUBECTL, None):
             owners = self._owners(named)
             # `owners.by` is set if a deploy tool, such as Argo CD, has made the last apply.
             was_applied_by_kubectl = owners.server_side is False and not owners.by
@@ -345,10 +333,10 @@ class Server:
         schema = schema_in(manifest)
         if (
             is_older(self.release.unsupported_version, _VALIDATES_FIELDS)
-            and method.server_side is False
+            and method.mode is ApplyMode.CLIENT_SIDE
         ):
             manifest = without_ignored_nulls(manifest, None, schema)
-        elif method.is_client_side_apply:
+        elif method.may_be_client_side_apply:
             manifest = without_ignored_nulls(manifest, known and known.document, schema)
         return {violation.steps for violation in SchemaCheck(manifest, schema).unknown}
 
@@ -414,7 +402,9 @@ class Server:
         like an update of the deleted workload, but validated like a new object.
         """
         deleted = StoredObject(*self._orphaned[named.object_name])
-        as_update, _ = propose_version(named, replace(method, replaces=True), deleted, None)
+        as_update, _ = propose_version(named, replace(method, verb=Verb.REPLACE), deleted, None)
+        if method.verb is Verb.CREATE:  # Its dry run is sent with the manager of `kubectl create`.
+            as_update = replace(as_update, method=method)
         as_new, _ = propose_version(named, method, StoredObject(None, None), None)
         write = self._validate_and_store(write, as_update, as_new)
         if not write.refusals:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from kschedx.model.api.release import Release
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.method import Verb, WriteMethod
 from kschedx.replay.apiserver.objects.named import RequestedObject, kind_of_manifest
 from kschedx.replay.apiserver.server import Server
 from tests.judges.slips.cases import NAMESPACE, cases
@@ -47,7 +47,9 @@ def problems(item, minor):
         NAMESPACE,
         item,
     )
-    write = Server(Snapshot(), Release(minor)).create(named, WriteMethod(is_strict=True))
+    write = Server(Snapshot(), Release(minor)).send(
+        named, WriteMethod(verb=Verb.CREATE, is_strict=True)
+    )
     return [each.message for each in write.refusals]
 
 

@@ -18,8 +18,8 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION
 from kschedx.model.snapshot.admission.unread_fields import ADDED_TEMPLATE_ANNOTATIONS
-from kschedx.replay.apiserver.merging.apply import WriteMethod
 from kschedx.replay.apiserver.merging.merge import merge_manifest
+from kschedx.replay.apiserver.method import WriteMethod
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.server import Server
 from tests.replay.apiserver.single_objects import only, snapshot_of
@@ -55,7 +55,7 @@ def test_apply_gives_the_same_object_as_kubectl(how: str) -> None:
 
         named = replace(RequestedObject.of(before), manifest=case["new"])
 
-        after = Server(today, release).apply(named, WriteMethod()).new
+        after = Server(today, release).send(named, WriteMethod()).new
 
         rolls = case["live"]["spec"]["template"] != case["after"]["spec"]["template"]
         foreseen = after.spec.template != before.spec.template

@@ -5,7 +5,7 @@ import pytest
 from kschedx.base.record import replace
 from kschedx.model.api.release import Release
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD, HELM, KUBECTL
-from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.method import ApplyMode, WriteMethod
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.server import Server
 from tests.replay.apiserver.single_objects import only, snapshot_of
@@ -42,8 +42,8 @@ def test_an_apply_removes_only_its_own_keys(tool, server_side, labels, own_annot
     named = replace(RequestedObject.of(only(cluster)), manifest=claim())
     last = claim(labels={"own": "1"}, annotations=own_annotations)
 
-    write = Server(cluster, Release()).apply(
-        named, WriteMethod(tool=tool, server_side=server_side), last
+    write = Server(cluster, Release()).send(
+        named, WriteMethod(tool=tool, mode=ApplyMode.of(server_side=server_side)), last
     )
 
     assert write.new.labels == labels

@@ -70,13 +70,13 @@ from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.objects.named import RequestedObject
 
 Parts = Generator[Command, None, bool]
 """A generator that yields parts of a command, and returns whether they have succeeded."""
-_CLIENT_SIDE_METHOD: Final = WriteMethod(tool=HELM, server_side=False)
+_CLIENT_SIDE_METHOD: Final = WriteMethod(tool=HELM, mode=ApplyMode.CLIENT_SIDE)
 _DROPPED_VALUES_NOTE: Final = (
     "Helm drops values that the release has now: --reset-then-reuse-values keeps them"
 )
@@ -377,8 +377,8 @@ class _Action(Record, dict=True):
                 server.known.learn(named.in_namespace(self.release.namespace))
         method = WriteMethod(
             tool=HELM,
-            server_side=server_side,
-            replaces=replaces,
+            verb=Verb.REPLACE if replaces else Verb.APPLY,
+            mode=ApplyMode.of(server_side=server_side),
             is_strict=bool(server_side),
             forces_conflicts=call.is_set("force-conflicts"),
         )
@@ -386,7 +386,7 @@ class _Action(Record, dict=True):
             # Helm first takes over the fields that it has written client-side. A dry run on the
             # real server cannot do that, so it sends the resulting object client-side instead.
             # Conflicts with other field managers are still found by the simulation.
-            method = replace(method, dry_run_method=replace(method, server_side=False))
+            method = replace(method, dry_run_method=replace(method, mode=ApplyMode.CLIENT_SIDE))
         last_applied = base.content.objects if base and base.content else {}
         fields = self._part_fields(*content.objects.values())
         absent = () if event == "rollback" else self._absent_objects(content, base)
@@ -498,12 +498,14 @@ class _Action(Record, dict=True):
         """Create a hook's object. For a Job or a Pod, also wait until its pods have started."""
         fields = self._part_fields(hook)
         server_side = bool(self._is_server_side(revision))
-        method = replace(_CLIENT_SIDE_METHOD, server_side=server_side, is_strict=server_side)
+        method = WriteMethod(
+            tool=HELM, mode=ApplyMode.of(server_side=server_side), is_strict=server_side
+        )
         if not (yield from self._delete_hooks([hook], BEFORE_CREATION)):
             return False
         if hook.type not in (Job, Pod):
             return (yield from self._run(WriteManifests(**fields, method=method)))
-        create = WriteManifests(**fields, mode="create", method=method)
+        create = WriteManifests(**fields, kubectl_verb=Verb.CREATE, method=method)
         wait = WaitFor(**fields, condition="started", timeout=self.command.timeout)
         for part in (create, wait):
             if not (yield from self._run(part)):

@@ -25,6 +25,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.method import Verb
 from kschedx.replay.apiserver.objects.documents import pod_spec_in
 from kschedx.replay.apiserver.objects.named import RequestedObject, kind_of_manifest
 
@@ -49,7 +50,7 @@ class CreateFrom(WriteManifests, kw_only=True):
     """A command that creates one new object for each existing object that it selects."""
 
     derive: Derive
-    mode: str = "create"
+    kubectl_verb: Verb = Verb.CREATE
 
     def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
         # `named.type` is None for a kind that snapshots do not hold.

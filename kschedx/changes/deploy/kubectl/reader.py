@@ -46,7 +46,7 @@ from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_text
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.yaml_values import YamlDocument, documents
-from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.objects.named import ManifestFile, RequestedObject
 
@@ -177,7 +177,7 @@ class _Reader(Record):
             return [command]
         # `kubectl replace --force` deletes the objects, and then creates them.
         deletion = replace(self._delete(command.selection), ignores_missing=True)
-        return [deletion, replace(command, verb="create", mode="create")]
+        return [deletion, replace(command, verb="create", kubectl_verb=Verb.CREATE)]
 
     def _command(self) -> Command:
         """Return the command for the line, with regard to --dry-run."""
@@ -303,7 +303,7 @@ class _Reader(Record):
         if call.verb == "diff":
             apply = None
             with suppress(KschedxError):  # even with unreadable files, it changes nothing
-                apply = self._manifest_command("apply", list(self._manifests()))
+                apply = self._manifest_command(Verb.APPLY, list(self._manifests()))
             return DiffCommand(**fields, apply=apply)
         if any(call.text(flag) == "true" for flag in ("follow", "watch", "watch-only")):
             request = Request(interruption="it never ends", never_ends=True)
@@ -337,7 +337,7 @@ class _Reader(Record):
                 raise UnreadableError("kubectl create job needs a name, and --from=cronjob/NAME")
             return self._derived_command([f"cronjob/{name}"], derived.job_from_cron_job(call))
         if " " in call.verb:  # such as "create deployment"
-            return self._manifest_command("create", [generate_object(call)])
+            return self._manifest_command(Verb.CREATE, [generate_object(call)])
         if call.arguments or call.flags.keys().isdisjoint(("filename", "kustomize")):
             raise UnreadableError(f"{call.name} needs files with -f, and no other arguments")
         labels = (
@@ -350,13 +350,13 @@ class _Reader(Record):
         ]
         if not selected:
             raise UnreadableError("no object in the files has the labels of --selector")
-        command = self._manifest_command(call.verb, selected)
+        command = self._manifest_command(Verb(call.verb), selected)
         return self._with_pruning(command, labels) if call.is_set("prune") else command
 
     def _with_pruning(self, apply: WriteManifests, labels: Selector) -> Command:
         call = self.call
         has_either_all_or_selector = call.is_set("all") != ("selector" in call.flags)
-        if not has_either_all_or_selector or apply.method.server_side:
+        if not has_either_all_or_selector or apply.method.mode is ApplyMode.SERVER_SIDE:
             raise UnreadableError("--prune needs --selector or --all, and a client-side apply")
         kinds = pruned_kinds(call.flags.get("prune-allowlist", ()))
         return ApplyAndPrune(
@@ -370,15 +370,15 @@ class _Reader(Record):
     def _derived_command(self, words: Sequence[str], derive: derived.Derive) -> Command:
         """Return the command that creates an object from each of those that `words` name."""
         selection = parse_selection(self._call_with_only_namespace, words, list(self._manifests()))
-        method = self._method("create")
+        method = self._method(Verb.CREATE)
         return derived.CreateFrom(
             **self._common_fields, selection=selection, method=method, derive=derive
         )
 
-    def _manifest_command(self, mode: str, named: Sequence[RequestedObject]) -> WriteManifests:
+    def _manifest_command(self, verb: Verb, named: Sequence[RequestedObject]) -> WriteManifests:
         selection = parse_selection(self._call_with_only_namespace, (), named)
         return WriteManifests(
-            **self._common_fields, selection=selection, method=self._method(mode), mode=mode
+            **self._common_fields, selection=selection, method=self._method(verb), kubectl_verb=verb
         )
 
     @property
@@ -389,17 +389,18 @@ class _Reader(Record):
         """
         return KubectlCall(self.call.verb, (), {"namespace": (self.call.text("namespace"),)})
 
-    def _method(self, mode: str) -> WriteMethod:
-        """Return how kubectl sends its manifests. `mode` is "apply", "create" or "replace"."""
+    def _method(self, verb: Verb) -> WriteMethod:
+        """Return how kubectl sends its manifests."""
         call = self.call
-        is_apply = mode == "apply"
+        is_apply = verb is Verb.APPLY
         # `create` and `replace` are modelled as a server-side apply that knows no conflicts. With
         # --save-config, they leave the last-applied annotation, as a client-side apply does.
+        server_side = call.is_set("server-side") if is_apply else not call.is_set("save-config")
         return WriteMethod(
+            verb=Verb.REPLACE if verb is Verb.REPLACE else Verb.APPLY,
+            mode=ApplyMode.of(server_side=server_side),
             tool=KUBECTL,
             manager=call.text("field-manager"),
-            server_side=call.is_set("server-side") if is_apply else not call.is_set("save-config"),
-            replaces=mode == "replace",
             is_strict=call.text("validate", "true") in ("true", "strict"),
             forces_conflicts=call.is_set("force-conflicts") or not is_apply,
         )

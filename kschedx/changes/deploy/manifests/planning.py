@@ -43,7 +43,7 @@ from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.method import ApplyMode, WriteMethod
 from kschedx.replay.apiserver.server import PROTECTED_NAMESPACES
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with
@@ -95,7 +95,9 @@ def plan_apply(
     manifests = replace(change.manifests, hook_rules=HookRules(hook_tool, is_upgrade=bool(stored)))
 
     method = WriteMethod(
-        server_side=server_side, removes_if_owner_unknown=assume_removal, may_replace_variables=True
+        mode=ApplyMode.of(server_side=server_side),
+        removes_if_owner_unknown=assume_removal,
+        may_replace_variables=True,
     )
     sync = Sync(cluster, manifests, server, change.base, method, release.deploy_tool)
     # The deletions are worked out on a plan that has no targets and no deletions yet.

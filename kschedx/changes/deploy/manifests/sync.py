@@ -6,8 +6,7 @@ tool would, such as with a server-side apply. Each resulting `Write` has the obj
 the request, and the server's refusals.
 
 A "deployer" is the release, application or folder that a manifest belongs to. Of the tools, Helm
-`keeps_releases`. A method's `server_side` is True or False if that is decided, and None for "as the
-object was applied last".
+`keeps_releases`.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -38,7 +37,7 @@ from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.merging.apply import WriteMethod
+from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.named import RequestedObject, kind_of_manifest
 from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import Write
@@ -70,16 +69,16 @@ class DryRunMethods(Record, dict=True):
         example = self._object_that_shows_tool(manifest, old)
         owners = field_owners(example, self.stored) if example else FieldOwners()
         tool = deployer.tool or owners.deploy_tool
-        server_side = method.server_side
-        if server_side is None:
-            server_side = deployer.is_server_side or owners.server_side
+        server_side = method.mode.merges_server_side(owners)
+        if method.mode is ApplyMode.SERVER_SIDE_BY_DEFAULT:
+            server_side = True
         if tool.keeps_releases and owners.server_side is False:
             server_side = False  # Helm takes over its own fields first, which a dry run cannot do
         is_hook = bool(self.manifests.hook_rules.events(manifest.item))
         return replace(
             method,
             tool=tool,
-            server_side=server_side,
+            mode=ApplyMode.of(server_side=server_side),
             manager=tool.manager
             or server_side_manager_of(self.stored.original(example) if example else None),
             forces_conflicts=not tool.stops_at_conflicts,
@@ -140,8 +139,7 @@ class Sync(Record, dict=True):
         owners = field_owners(item, self.stored)
         manifest = self.manifests.documents.get(ObjectName.of(item).parts)
         method = self._method_for(manifest, item, owners.deploy_tool) if manifest else self.method
-        server_side = method.server_side
-        return owners if server_side is None else replace(owners, server_side=server_side)
+        return replace(owners, server_side=method.mode.merges_server_side(owners))
 
     def _options(self, manifest: Manifest, old: Object | None) -> ObjectOptions:
         """Return the options for the deploy tool that an object has, such as Argo CD's Replace."""
@@ -154,13 +152,17 @@ class Sync(Record, dict=True):
         The object's options can ask for a server-side apply, unless the user has ruled that out.
         """
         options = self._options(manifest, old)
-        method = replace(self.method, replaces=options.has(tool.replace))
+        replaces = options.has(tool.replace)
+        method = replace(self.method, verb=Verb.REPLACE if replaces else Verb.APPLY)
         # In a real cluster, the owners of an object's fields show how Flux has applied it.
         is_flux = self.manifests.deployer(manifest.key).is_server_side
         # So Flux's default is needed only without a cluster, which `assumed_nodes` stands for.
         wants_server_side = options.has(tool.server_side) or (is_flux and self.stored.assumed_nodes)
-        if wants_server_side and method.server_side is not False:
-            return replace(method, server_side=not method.replaces, forces_conflicts=True)
+        if wants_server_side and method.mode is not ApplyMode.CLIENT_SIDE:
+            mode = ApplyMode.of(server_side=not replaces)
+            return replace(method, mode=mode, forces_conflicts=True)
+        if is_flux and method.mode is ApplyMode.AS_LAST_TIME:
+            return replace(method, mode=ApplyMode.SERVER_SIDE_BY_DEFAULT)
         return method
 
     def write_of(self, item: Object) -> Write | None:
@@ -244,7 +246,7 @@ class Sync(Record, dict=True):
         is_flux = self.manifests.deployer(manifest.key).is_server_side
         method = replace(
             method,
-            is_strict=method.server_side or is_flux,
+            is_strict=method.mode is ApplyMode.SERVER_SIDE or is_flux,
             drops_unknown_fields=is_flux and _is_converted_by_flux(manifest),
         )
         # With --dry-run=server, the request is also tried on the real API server.
@@ -252,18 +254,18 @@ class Sync(Record, dict=True):
             method = replace(method, dry_run_method=self._senders.method_for(manifest, old, method))
         # Try an update, unless the object is a hook that the tool deletes before each run.
         if not self.manifests.hook_rules.deletes_first(item):
-            write = server.apply(named, method, last.value if last else None)
+            write = server.send(named, method, last.value if last else None)
             # An immutable field, for example, cannot be updated.
             cannot_update = any(
                 refusal.fault is ValidationFault.COMBINATION for refusal in write.refusals
             )
-            recreates = options.has(tool.force) and (cannot_update or method.replaces)
+            recreates = options.has(tool.force) and (cannot_update or method.verb is Verb.REPLACE)
             if not recreates:
                 return write
         # The tool deletes the object and creates it again.
         with suppress(RefusedError):  # some objects cannot be deleted, like the namespace "default"
             server.delete(named)
-        return server.apply(named, method)
+        return server.send(named, method)
 
 
 def as_named(manifest: Manifest) -> RequestedObject:

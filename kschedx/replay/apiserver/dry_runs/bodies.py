@@ -18,7 +18,8 @@ from kschedx.model.snapshot.admission.requirements import DATA_FIELDS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import decode_annotation
 from kschedx.replay.apiserver.dry_runs.questions import DryRunQuestion
-from kschedx.replay.apiserver.merging.apply import ManifestToApply, WriteMethod
+from kschedx.replay.apiserver.merging.apply import ManifestToApply
+from kschedx.replay.apiserver.method import ApplyMode, WriteMethod
 from kschedx.replay.apiserver.objects.documents import containers_in, metadata_of
 
 _DUMMY_LABEL_VALUE: Final = "dryrun0000"
@@ -45,7 +46,7 @@ def merge_patch_for(question: DryRunQuestion, live: Value) -> Value:
         live=live,
         last=last,
         owners=FieldOwners(),
-        method=WriteMethod(tool=KUBECTL, server_side=False),
+        method=WriteMethod(tool=KUBECTL, mode=ApplyMode.CLIENT_SIDE),
         kind=None,
         is_whole=True,
     )

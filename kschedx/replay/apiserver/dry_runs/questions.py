@@ -41,15 +41,15 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.dry_runs.earlier_steps import REFUSED_BY_QUOTA, EarlierSteps
-from kschedx.replay.apiserver.merging.apply import WriteMethod
 from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
+from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import pod_spec_in
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.refusals import placeholders_in
 from kschedx.replay.apiserver.write import DryRunResult, Write
 
 W = TypeVar("W", bound=Workload)
-Verb = Literal["create", "merge", "apply", "replace", "get"]
+DryRunVerb = Literal["create", "merge", "apply", "replace", "get"]
 _KUBECTL_MANAGERS: Final = {
     "apply": KUBECTL.manager,
     "create": "kubectl-create",
@@ -62,7 +62,7 @@ _KUBECTL_MANAGERS: Final = {
 class DryRunQuestion(Struct, frozen=True):
     """One write as its tool would send it, to be tried as a dry run. It may hold secrets."""
 
-    verb: Verb
+    verb: DryRunVerb
     """The kind of request. A client-side apply or an edit is a "merge". An "apply" is server-side.
 
     With "get", the workload is only read, so that a pod of its unchanged template can be tried.
@@ -164,12 +164,12 @@ def dry_run_question_for(
     )
 
 
-def _verb_of(method: WriteMethod) -> Verb:
-    if method.creates:
+def _verb_of(method: WriteMethod) -> DryRunVerb:
+    if method.verb is Verb.CREATE:
         return "create"
-    if method.replaces:
+    if method.verb is Verb.REPLACE:
         return "replace"
-    return "apply" if method.server_side else "merge"
+    return "apply" if method.mode is ApplyMode.SERVER_SIDE else "merge"
 
 
 def question_for_next_pod(write: Write, first: Snapshot) -> DryRunQuestion:

@@ -25,7 +25,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import ANY, Schema, Value
 from kschedx.model.api.storage import PersistentVolume
 from kschedx.model.api.validation import InvalidField, ValidationFault
-from kschedx.model.ecosystem.deploy_tools import HELM, KUBECTL, DeployTool
+from kschedx.model.ecosystem.deploy_tools import KUBECTL, DeployTool
 from kschedx.model.ecosystem.owner_kind import Scalar
 from kschedx.model.snapshot.admission.field_owners import (
     CLIENT_SIDE_MANAGER,
@@ -43,6 +43,7 @@ from kschedx.replay.apiserver.merging.merge import (
     overwritten_fields,
     remove_dropped_fields,
 )
+from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.write import schema_in
 
 _SERVER_DEFAULTS: Final = {
@@ -86,57 +87,6 @@ _SPEC: Final = "f:spec"
 """The key of `spec` in a set of field paths."""
 
 
-class WriteMethod(Record, kw_only=True):
-    """How a deploy tool sends a manifest to the API server: the kind of request and its options."""
-
-    tool: DeployTool | None = None
-    """The deploy tool. None stands for whichever tool has applied the object last."""
-    manager: str = ""
-    """The name of the field manager; empty for the tool's usual name."""
-    server_side: bool | None = None
-    """Whether the tool applies server-side; None if it does whatever the previous apply did."""
-    creates: bool = False
-    """Whether the request fails if the object exists, like `kubectl create`."""
-    replaces: bool = False
-    """Whether the manifest takes the place of the object, instead of being merged into it."""
-    is_strict: bool = False
-    """Whether an unknown field is refused. Otherwise the server drops it."""
-    drops_unknown_fields: bool = False
-    """Whether the tool omits unknown fields from its request, unless a value has a wrong type."""
-    forces_conflicts: bool = False
-    """Whether a server-side apply overwrites the fields of other managers, instead of failing."""
-    removes_if_owner_unknown: bool = False
-    """Whether a field that the manifest omits is assumed to be removed if its owner is unknown."""
-    may_replace_variables: bool = False
-    """Whether a pipeline may still replace variables and decrypt values in the manifest."""
-    added_metadata: Value | None = None
-    """The "labels" and "annotations" that the tool adds. They are only used for a dry run."""
-    dry_run_method: "WriteMethod | None" = None
-    """The method for a dry run on the real server; None to use this method.
-
-    A dry run sometimes has to be sent differently to have the effect of the real request.
-    """
-
-    @property
-    def is_client_side_apply(self) -> bool:
-        """Whether the tool merges the manifest itself and sends a patch, or may do so."""
-        # If `server_side` is not stated, a tool is strict only because it applies server-side.
-        is_server_side = self.is_strict if self.server_side is None else self.server_side
-        return not (is_server_side or self.creates or self.replaces)
-
-    def is_server_side_apply(self, owners: FieldOwners) -> bool:
-        """Return whether the request is known to be a server-side apply.
-
-        `owners` are the field owners of the stored object, which show how it was applied before.
-        """
-        is_server_side = self.server_side
-        if is_server_side is None:
-            is_server_side = self.is_strict or owners.server_side
-        # Helm creates its hooks with an apply, and not with a create request.
-        is_create_request = self.creates and self.tool is not HELM
-        return bool(is_server_side) and not (is_create_request or self.replaces)
-
-
 class ManifestToApply(Record, dict=True):
     """A manifest, and what is known of the object that it is merged into."""
 
@@ -163,15 +113,14 @@ class ManifestToApply(Record, dict=True):
     @property
     def _manager(self) -> str:
         """The name of the field manager that makes this apply; empty if the tool is unknown."""
-        if self.method.server_side and self.method.manager:
+        if self.method.mode is ApplyMode.SERVER_SIDE and self.method.manager:
             return self.method.manager
         return self._tool.manager
 
     @property
     def _known_server_side(self) -> bool | None:
         """Whether this apply is server-side; None if neither the method nor the object shows it."""
-        stated = self.method.server_side
-        return self.owners.server_side if stated is None else stated
+        return self.method.mode.merges_server_side(self.owners)
 
     @property
     def _is_server_side(self) -> bool:
@@ -192,7 +141,7 @@ class ManifestToApply(Record, dict=True):
     def merged(self, new: Value) -> Value:
         """Return the object after the apply. `new` is the manifest, or a part of it."""
         schema = self._schema
-        if self.method.replaces:
+        if self.method.verb is Verb.REPLACE:
             return new
         new = self._with_shared_metadata(new)
         # Only a server-side apply spares a dropped field that another manager owns too.
@@ -246,7 +195,9 @@ class ManifestToApply(Record, dict=True):
     @property
     def _follows_other_manager(self) -> bool:
         """Whether kubectl applies server-side, without force, after another manager has done so."""
-        stops_at_conflicts = self.method.server_side and not self.method.forces_conflicts
+        stops_at_conflicts = (
+            self.method.mode is ApplyMode.SERVER_SIDE and not self.method.forces_conflicts
+        )
         is_first_by_kubectl = self.method.tool is KUBECTL and self.last is None
         if not (stops_at_conflicts and is_first_by_kubectl):
             return False

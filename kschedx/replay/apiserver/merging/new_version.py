@@ -14,9 +14,10 @@ from kschedx.model.api.schema import Value
 from kschedx.model.ecosystem.deploy_tools import HELM, KUBECTL
 from kschedx.model.snapshot.admission.field_owners import FieldOwners
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
-from kschedx.replay.apiserver.merging.apply import ManifestToApply, WriteMethod
+from kschedx.replay.apiserver.merging.apply import ManifestToApply
 from kschedx.replay.apiserver.merging.merge import without_ignored_nulls
 from kschedx.replay.apiserver.merging.workload_updates import as_saved
+from kschedx.replay.apiserver.method import ApplyMode, WriteMethod
 from kschedx.replay.apiserver.objects.documents import (
     typed_without_defaults,
     with_last_applied,
@@ -61,12 +62,13 @@ def propose_version(
             is_whole=known.is_whole,
             knows_owners=apply.knows_owners,
         )
-    elif method.is_client_side_apply and method.tool is not HELM:  # Helm creates with the nulls
+    elif method.may_be_client_side_apply and method.tool is not HELM:
+        # Helm creates the object with the nulls, and the other tools drop them.
         proposal = replace(
             proposal, after=without_ignored_nulls(manifest, None, schema_in(manifest))
         )
     after = with_string_data_encoded(proposal.after)
-    if method.tool is KUBECTL and method.server_side is False:
+    if method.tool is KUBECTL and method.mode is ApplyMode.CLIENT_SIDE:
         after = with_last_applied(after, manifest)
     return replace(proposal, after=after), apply
 

@@ -39,6 +39,7 @@ from kschedx.model.snapshot.admission.unread_fields import (
 from kschedx.model.snapshot.admission.unsaved_fields import digest_of_unsaved_fields
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation, without_annotations
+from kschedx.replay.apiserver.method import ApplyMode
 from kschedx.replay.apiserver.objects.documents import add_start_settings
 from kschedx.replay.apiserver.proposal import Proposal
 
@@ -271,7 +272,9 @@ def _may_remove_more(proposal: Proposal) -> bool:
 
     A server-side apply goes by the managedFields, which kubectl leaves out of its dumps.
     """
-    may_be_server_side = proposal.manifest is not None and proposal.method.server_side is not False
+    may_be_server_side = (
+        proposal.manifest is not None and proposal.method.mode is not ApplyMode.CLIENT_SIDE
+    )
     is_recorded = proposal.last is not None or value_at(proposal.before, "metadata.managedFields")
     return proposal.is_whole and may_be_server_side and not is_recorded
 
