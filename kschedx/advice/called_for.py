@@ -89,7 +89,7 @@ def ignores_correction(candidate: Fix, problem: Problem, others: Sequence[Fix]) 
         if _works_with_labels_alone(other) and (
             other.trial.other_placed_count
             or accepts_excluded_value
-            or (adds_labelled_node and not (other.rule or other.harm))
+            or (adds_labelled_node and not (other.rule or other.veto))
         ):
             return True
     return False

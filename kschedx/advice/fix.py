@@ -95,8 +95,8 @@ class Fix(Record):
     """Whether the fix lets a faulty change do what its author meant, instead of undoing it."""
 
     # Its place in the answer.
-    harm: str = ""
-    """The reason not to make the fix; empty if it does no harm."""
+    veto: str = ""
+    """The reason not to make the fix, which is shown after "Do not"; usually empty."""
     rule: str = ""
     """The rule by which only --details shows the fix, such as "no-place"; else empty."""
     relation: Relation = Relation.ALTERNATIVE
@@ -265,9 +265,9 @@ class Fix(Record):
         """Return the fix with its final trial, which is too costly for any but the card's fixes."""
         return self if self.trial.is_final else self.context.assess(self).with_trial(is_final=True)
 
-    def with_harm(self, harm: str) -> Self:
-        """Return the fix with `harm` as the reason not to make it; unchanged if `harm` is empty."""
-        return replace(self, harm=harm) if harm else self
+    def with_veto(self, veto: str) -> Self:
+        """Return the fix with `veto` as the reason not to make it; unchanged if `veto` is empty."""
+        return replace(self, veto=veto) if veto else self
 
     # Its words.
 
@@ -359,7 +359,7 @@ class Fix(Record):
     @property
     def warning(self) -> str:
         """A warning against this fix. Only destructive fixes that users may well try have one."""
-        return self.title if self.harm else ""
+        return self.title if self.veto else ""
 
     @property
     def sentences(self) -> tuple[str, ...]:

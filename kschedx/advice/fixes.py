@@ -117,7 +117,7 @@ class Fixes(Record):
     @property
     def all_warnings(self) -> list[str]:
         """The warnings against all harmful fixes, including those that users rarely try."""
-        return [*self.tempting, *(f"Do not {fix.message}: {fix.harm}." for fix in self.avoid)]
+        return [*self.tempting, *(f"Do not {fix.message}: {fix.veto}." for fix in self.avoid)]
 
     @property
     def why_none(self) -> str:

@@ -177,11 +177,11 @@ def _join_reasons(reasons: Iterable[str]) -> str:
     return join_names(list(dict.fromkeys(filter(None, reasons))))
 
 
-# The checks of single edits. A function named `_..._harm` yields the reasons that forbid the edit,
+# The checks of single edits. A function named `_..._veto` yields the reasons that forbid the edit,
 # and one named `_..._price` yields what an allowed edit costs.
 
 
-def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _taint_veto(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     key = edit.taint.key
     if key in LEAVING:  # the taints of nodes that are about to be removed, each with its reason
         yield LEAVING[key]
@@ -259,7 +259,7 @@ def _with_labels(node: NodeView, labels: dict[str, str]) -> NodeView:
     return NodeView(replace(node.node, metadata=metadata))
 
 
-def _device_taint_harm(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _device_taint_veto(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     """Yield the reason not to add a toleration for a device's taint.
 
     Nothing is yielded if the pod's spec already tolerates that taint. Such a toleration has no
@@ -269,7 +269,7 @@ def _device_taint_harm(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView
         yield "the taint says that something is wrong with the device"
 
 
-def _device_claim_harm(edit: DeleteDeviceClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _device_claim_veto(edit: DeleteDeviceClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     for view in cluster.waiting.values():
         names = (device_claim_name(view.pod, claim) for claim in view.pod.spec.resource_claims)
         if edit.claim in (f"{view.namespace}/{name}" for name in names):
@@ -281,11 +281,11 @@ def _fewer_devices_price(edit: RequestFewerDevices, *_: object) -> Iterator[str]
         yield "the pod gets less than half of the devices that it asks for"
 
 
-def _overhead_harm(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _overhead_veto(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     yield "its sandboxes need that much, and would take it from other pods"
 
 
-def _pod_affinity_harm(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _pod_affinity_veto(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     """Forbid dropping a pod affinity if the pods that would satisfy it are only Pending."""
     if edit.anti:
         return  # an anti-affinity needs no other pod
@@ -325,7 +325,7 @@ def _has_ready_replica_like_edited_pod(edit: PodEdit, pod: Pod, cluster: Cluster
     )
 
 
-def _label_harm(edit: LabelNode, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _label_veto(edit: LabelNode, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     current_value = cluster.nodes[edit.node].labels.get(edit.key)
     domain = edit.key.partition("/")[0]
     if current_value is not None:
@@ -348,7 +348,7 @@ def _needs_other_machine(key: str, node: NodeView) -> bool:
     return key in MACHINE_LABELS or key in POOL_LABELS
 
 
-def _deletion_harm(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _deletion_veto(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     if not (edit.any_is_recreated(cluster) or isinstance(edit, DeleteBarePod)):
         yield f"nothing recreates {join_names(edit.pods)}"
 
@@ -363,7 +363,7 @@ def _deletion_price(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterato
         yield clause
 
 
-def _forced_deletion_harm(edit: EndDeletion, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _forced_deletion_veto(edit: EndDeletion, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     # `finalizers` has one tuple for each pod. A pod without any only waits for its kubelet.
     if any(edit.finalizers):
         yield "the cleanup that its finalizer waits for is skipped"
@@ -371,7 +371,7 @@ def _forced_deletion_harm(edit: EndDeletion, pod: Pod, cluster: ClusterView) -> 
         yield "its containers may still run on the node"
 
 
-def _scale_down_harm(edit: ScaleDown, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _scale_down_veto(edit: ScaleDown, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     victim = cluster.snapshot.all(Pod)[edit.pods[0]]
     if not edit.replicas:
         yield f"{edit.workload} would not run any more"
@@ -379,7 +379,7 @@ def _scale_down_harm(edit: ScaleDown, pod: Pod, cluster: ClusterView) -> Iterato
         yield "it is a system component of the cluster"
 
 
-def _fewer_replicas_harm(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _fewer_replicas_veto(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     operated = operator_of_pod(pod, cluster.snapshot)
     if operated is not None and not operated.owner_kind.scales_down:
         yield f"the operator of {operated} refuses to scale down, and then applies no other change"
@@ -408,7 +408,7 @@ def _used_claims_of_pending_pods(replicas: Iterable[Pod], cluster: ClusterView) 
     return keys
 
 
-def _empty_volume_harm(
+def _empty_volume_veto(
     edit: MovePodsWithoutClaims, pod: Pod, cluster: ClusterView
 ) -> Iterator[str]:
     yield f"{join_names(edit.pods)} would start with an empty volume"
@@ -416,7 +416,7 @@ def _empty_volume_harm(
         yield f"the data of {join_names(edit.claims)} would be lost"
 
 
-def _new_claim_harm(edit: RecreateClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _new_claim_veto(edit: RecreateClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     if edit.deletes_volume and not edit.unused:
         yield f"the data of {edit.claim} would be lost"
     elif not edit.unused:
@@ -442,19 +442,19 @@ def _lower_request_price(edit: Edit, *_: object) -> Iterator[str]:
 
 
 _FORBIDDING_CHECKS: Final[_Checks] = {
-    AddToleration: _taint_harm,
-    RemoveTaint: _taint_harm,
-    LabelNode: _label_harm,
-    DeletePods: _deletion_harm,
-    EndDeletion: _forced_deletion_harm,
-    ScaleDown: _scale_down_harm,
-    ReduceReplicas: _fewer_replicas_harm,
-    MovePodsWithoutClaims: _empty_volume_harm,
-    RecreateClaim: _new_claim_harm,
-    DropPodAffinity: _pod_affinity_harm,
-    LowerOverhead: _overhead_harm,
-    TOLERATE_DEVICE_TAINT: _device_taint_harm,
-    DELETE_DEVICE_CLAIM: _device_claim_harm,
+    AddToleration: _taint_veto,
+    RemoveTaint: _taint_veto,
+    LabelNode: _label_veto,
+    DeletePods: _deletion_veto,
+    EndDeletion: _forced_deletion_veto,
+    ScaleDown: _scale_down_veto,
+    ReduceReplicas: _fewer_replicas_veto,
+    MovePodsWithoutClaims: _empty_volume_veto,
+    RecreateClaim: _new_claim_veto,
+    DropPodAffinity: _pod_affinity_veto,
+    LowerOverhead: _overhead_veto,
+    TOLERATE_DEVICE_TAINT: _device_taint_veto,
+    DELETE_DEVICE_CLAIM: _device_claim_veto,
 }
 """The checks whose reasons forbid an edit.
 

@@ -64,7 +64,7 @@ def advise(search: FixSearch) -> Fixes:
     """Return the fixes of a problem: those for the card in their order, and then the details."""
     review = Review(FIX_RULES, search.problem)
     proposed = list(search.propose(review))
-    promising = [fix for fix in proposed if not fix.harm and review.is_worth_simulating(fix)]
+    promising = [fix for fix in proposed if not fix.veto and review.is_worth_simulating(fix)]
     if any(obstacle.missing_object for obstacle in search.problem.obstacles[1:]):
         from kschedx.advice.trials.missing_objects import with_missing_objects  # rarely needed
 
@@ -78,7 +78,7 @@ def advise(search: FixSearch) -> Fixes:
     # The longer search runs after the card is filled, so that --all-fixes does not change the card.
     proposed_later = list(search.propose_more(review, promising))
     accepted_later = review.apply_rules(
-        fix.context.deliver(fix) for fix in proposed_later if not fix.harm
+        fix.context.deliver(fix) for fix in proposed_later if not fix.veto
     )
     for candidate in sort_candidates(accepted_later, review.problem):
         ordered.append(replace(candidate, rule=LONGER_SEARCH))
@@ -86,7 +86,7 @@ def advise(search: FixSearch) -> Fixes:
 
     # One warning is enough for each combination of kinds of edits.
     harmful = {
-        candidate.codes: candidate for candidate in (*proposed, *proposed_later) if candidate.harm
+        candidate.codes: candidate for candidate in (*proposed, *proposed_later) if candidate.veto
     }
     fixes = Fixes(
         items=tuple(map(_described, ordered)),

@@ -10,7 +10,7 @@ from kschedx.advice.commands.edit_steps import steps_for_edits
 from kschedx.advice.commands.node_commands import refine_kind_by_pools
 from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.cloud_pools import remedy_kind_in_cluster
-from kschedx.advice.edits.edit import Edit, Wording, apply_to_workload
+from kschedx.advice.edits.edit import Edit, FixScope, apply_to_workload
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import Fix
 from kschedx.advice.harm import may_stop_serving, prices_of
@@ -29,14 +29,14 @@ class RestartPrice(Record):
     """The drop in Ready pods that the workload's strategy allows; None if it allows none."""
 
 
-def estimate_restart(edits: Sequence[Edit], wording: Wording) -> RestartPrice:
+def estimate_restart(edits: Sequence[Edit], scope: FixScope) -> RestartPrice:
     """Return whether the edits restart running pods of the workload, and how many at a time.
 
-    This reads the workload's strategy, and simulates nothing. `wording` has the pending pod and its
+    This reads the workload's strategy, and simulates nothing. `scope` has the pending pod and its
     cluster.
     """
-    snapshot = wording.cluster.snapshot
-    before = rollable_owner(wording.pod, snapshot)
+    snapshot = scope.cluster.snapshot
+    before = rollable_owner(scope.pod, snapshot)
     if before is None or not before.replaces_pods:
         return RestartPrice()
     after = apply_to_workload(edits, before)
@@ -46,24 +46,24 @@ def estimate_restart(edits: Sequence[Edit], wording: Wording) -> RestartPrice:
         return RestartPrice()
     placed = [pod for pod in pods_of(snapshot, before) if pod.spec.node_name and not pod.terminal]
     ready = sum(pod.ready and not pod.terminating for pod in placed)
-    lowest = max(0, min(ready, after.ready_pods_kept(ready, ordinal_of(wording.pod))))
-    name = wording.name(f"{before.namespace}/{before.name}")
+    lowest = max(0, min(ready, after.ready_pods_kept(ready, ordinal_of(scope.pod))))
+    name = scope.name(f"{before.namespace}/{before.name}")
     dip = Dip(name, ready, lowest, has_more=before.desired_pods > ready, in_rollout=True)
     return RestartPrice(changes_template and bool(placed), dip if lowest < ready else None)
 
 
-def with_price(candidate: Fix, wording: Wording) -> Fix:
+def with_price(candidate: Fix, scope: FixScope) -> Fix:
     """Return the candidate with its steps, its kind, and the costs that its outcome lacks.
 
-    `wording` has the pending pod, its cluster, and the outcome without any fix (`baseline`).
+    `scope` has the pending pod, its cluster, and the outcome without any fix (`baseline`).
     """
-    pod = wording.pod
-    cluster = wording.cluster
+    pod = scope.pod
+    cluster = scope.cluster
     if manual_step := candidate.manual_step:
         if not manual_step.in_template:
             return candidate
         if not manual_step.edits:
-            restart = estimate_restart((manual_step,), wording)
+            restart = estimate_restart((manual_step,), scope)
             return candidate.with_price(dips=(restart.dip,) if restart.dip else ())
         # The step's change is known as edits, which are priced like any others.
         candidate = replace(
@@ -73,14 +73,12 @@ def with_price(candidate: Fix, wording: Wording) -> Fix:
     edits = candidate.edits
     dip = None
     if candidate.outcome:
-        dip = Dip.of(candidate.outcome, wording, wording.baseline)
-    elif not wording.new or any(edit.changes_strategy for edit in edits):
+        dip = Dip.of(candidate.outcome, scope, scope.baseline)
+    elif not scope.is_new_pod or any(edit.changes_strategy for edit in edits):
         # A new template is rolled out anyway, so its dip is the fix's only if the strategy changes.
-        dip = estimate_restart(edits, wording).dip
-    if wording.baseline:
-        candidate = replace(
-            candidate, trial=candidate.trial.compared_with(wording.baseline.effects)
-        )
+        dip = estimate_restart(edits, scope).dip
+    if scope.baseline:
+        candidate = replace(candidate, trial=candidate.trial.compared_with(scope.baseline.effects))
     price = candidate.trial.price
     edit_drawbacks = (text for edit in edits for text in edit.drawbacks(pod))
     drawbacks = *price.drawbacks, *prices_of(edits, pod, cluster), *edit_drawbacks
@@ -93,5 +91,5 @@ def with_price(candidate: Fix, wording: Wording) -> Fix:
     kind = candidate.stated_kind or remedy_kind_in_cluster(edits, cluster)
     return replace(
         candidate.with_steps(candidate.steps or steps_for_edits(edits, pod, cluster)),
-        stated_kind=refine_kind_by_pools(kind, edits, wording),
+        stated_kind=refine_kind_by_pools(kind, edits, scope),
     )

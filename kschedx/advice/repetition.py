@@ -63,7 +63,7 @@ def lasts_rows(repetition: Repetition | None, outcome: Outcome | None) -> Iterat
     Otherwise, if a later rollout would stop for a reason that is new, yield a note for --details.
     """
     if repetition and not repetition.lasts:
-        yield Row(Label.LASTS, f"no: {_describe_relapse(repetition)}", is_replayed=True)
+        yield Row(Label.LASTS, f"no: {_describe_relapse(repetition)}", is_computed=True)
     elif outcome and (stop := outcome.next_rollout):
         obstacle = describe_stop(stop, "its first pod")
         yield Row(Label.NOTE, f"a later rollout would stop: {obstacle}", is_detail=True)

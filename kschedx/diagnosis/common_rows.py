@@ -41,7 +41,7 @@ def _rows_after_waiting(evidence: Evidence) -> Iterator[Row]:
         return
     naming = Naming(evidence.cluster, evidence.pod.namespace)
     if next_obstacle := what_stops_the_rest(outcome.best, naming):
-        yield Row(Label.THEN, next_obstacle, is_replayed=True)
+        yield Row(Label.THEN, next_obstacle, is_computed=True)
 
 
 def _raised_resources(evidence: Evidence) -> list[str]:

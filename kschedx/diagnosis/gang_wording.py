@@ -117,7 +117,7 @@ def _node_rows(groups: Sequence[RejectionGroup], evidence: Evidence) -> Iterator
     """Yield why the last few of these groups of nodes reject the pod."""
     for group in groups[-_MAX_OTHER_CAUSES:]:
         text = f"{evidence.nodes_in_words(group.nodes)} {describe_rejection(group, evidence)}"
-        yield Row(Label.NODES, text, is_replayed=True)
+        yield Row(Label.NODES, text, is_computed=True)
 
 
 def _shortage_reason(cause: Cause, pod: str, placed: int) -> GangReason | None:

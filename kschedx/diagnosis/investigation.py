@@ -191,11 +191,11 @@ class Investigation(TracedDiagnosis):
         """
         evidence = self.evidence
         has_autoscaler_event = evidence.scale_up is not None and evidence.scale_up.event is not None
-        is_replayed = (
+        is_computed = (
             evidence.replayed and bool(evidence.remaining_groups) and not has_autoscaler_event
         )
         return Statement(
-            self.diagnosis.reason(evidence), self.diagnosis.origin(evidence), is_replayed
+            self.diagnosis.reason(evidence), self.diagnosis.origin(evidence), is_computed
         )
 
     @cached_property
@@ -342,10 +342,10 @@ class Investigation(TracedDiagnosis):
                 if suspect.change.suffices and not (
                     suspect.is_own or suspect.change.object in blamed_later
                 ):
-                    yield Row(Label.CHANGED, suspect.change.clause, is_replayed=True)
+                    yield Row(Label.CHANGED, suspect.change.clause, is_computed=True)
         if first is not None and (later or first.parts):
             for change in first.culprit:
-                yield Row(Label.CHANGED, change.message, is_replayed=True)
+                yield Row(Label.CHANGED, change.message, is_computed=True)
 
     def _hide_unexpected_preemption(self, row: Row) -> Row:
         """Return the row, as a detail if it is about a preemption that no reader would expect."""
@@ -388,7 +388,7 @@ class Investigation(TracedDiagnosis):
 
 
 def _is_ruled_out(evidence: Evidence) -> bool:
-    """Return whether lasting causes, such as labels or taints, close all nodes to the pod."""
+    """Return whether permanent causes, such as labels or taints, close all nodes to the pod."""
     return any(group.stage.permanent for group in evidence.remaining_groups)
 
 
@@ -560,7 +560,7 @@ def headline(
     """
     # That the actor is unknown adds nothing to a cause that already says what the pod waits for.
     if lead is None or (is_declared and lead.code == "actor-unknown"):
-        second = Statement(second_fact, is_replayed=True)
+        second = Statement(second_fact, is_computed=True)
         return (cause, second) if second_fact else (cause,)
     # `deepest` is the last actor in the chain of leads. A diagnosis of that actor may follow it.
     deepest = lead.deepest

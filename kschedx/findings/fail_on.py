@@ -50,7 +50,7 @@ class Strictness(Record):
 
     level: FailOn = FailOn.ERROR
     harm: bool = False
-    """Whether lasting harm to other workloads fails the command, whatever its severity."""
+    """Whether permanent harm to other workloads fails the command, whatever its severity."""
     risk: bool = False
     """Whether any verdict but OK fails the command."""
     unsafe: bool = False

@@ -58,7 +58,7 @@ def gitops_findings(manifests: Manifests) -> list[Finding]:
         counts = Counter[str]()
         for fault, application in (*((each, "") for each in faults), *_of_generated(item, faults)):
             # Without list indexes, a fault of the base is still known after its item has moved.
-            keys = (step for step in fault.violation.steps if isinstance(step, str))
+            keys = (segment for segment in fault.violation.segments if isinstance(segment, str))
             about = " ".join(filter(None, (".".join(keys), application)))
             counts[about] += 1
             if counts[about] > 1:
@@ -93,7 +93,7 @@ def _of_generated(
     item: GitOpsObject, own_faults: list[GitOpsFault]
 ) -> Iterator[tuple[GitOpsFault, str]]:
     """Yield the further faults of a set's Applications, each with the Application's name."""
-    reported = {fault.violation.steps for fault in own_faults}
+    reported = {fault.violation.segments for fault in own_faults}
     names = Counter[str]()
     for application in item.generated:
         name = printable(text_at(application, "metadata.name"))
@@ -103,14 +103,14 @@ def _of_generated(
             # Upstream: validateGeneratedApplications in the controller of ApplicationSets.
             repeated = RuleViolation(_NAME_IN_TEMPLATE, "gives several Applications the same name")
             faults = [GitOpsFault(repeated, Consequence.NOT_DEPLOYED)]
-        yield from ((fault, name) for fault in faults if fault.violation.steps not in reported)
+        yield from ((fault, name) for fault in faults if fault.violation.segments not in reported)
 
 
 def _finding_for(item: GitOpsObject, fault: GitOpsFault, about: str, application: str) -> Finding:
     """Return the finding for a fault. `application` names the generated one that has it, if any."""
     name = ObjectName(item.kind, item.namespace, item.name)
     tool = _tool_of(item)
-    label = printable(f"{format_path(fault.violation.steps)} {fault.violation.why}")
+    label = printable(f"{format_path(fault.violation.segments)} {fault.violation.why}")
     field = _field_at_fault(item, fault, is_generated=bool(application))
     if fault.consequence is Consequence.UNKNOWN_FIELD:
         why = f"it is refused or dropped, unless a newer version of {tool} has it"
@@ -130,7 +130,7 @@ def _finding_for(item: GitOpsObject, fault: GitOpsFault, about: str, application
     refused = str(name)
     if application:
         refused = f"Application {application} of {name}"
-    elif fault.consequence is Consequence.NOT_DEPLOYED and "template" in fault.violation.steps:
+    elif fault.consequence is Consequence.NOT_DEPLOYED and "template" in fault.violation.segments:
         refused = f"the Applications of {name}"
     headline = f"{refuser} {'may' if doubt else 'would'} refuse {refused}"
     origin = RiskOrigin(name, headline, label, about=about)
@@ -147,21 +147,21 @@ def _field_at_fault(
     If the object's own file does not have it in this form, the result names its `object`, so that
     the patch or the value that sets it is searched later.
     """
-    steps = fault.violation.steps
+    segments = fault.violation.segments
     # An item of a list has no key of its own to point at.
-    while steps and (value_in(item.value, steps) is ABSENT or isinstance(steps[-1], int)):
-        steps = steps[:-1]
-    if not steps:
+    while segments and (value_in(item.value, segments) is ABSENT or isinstance(segments[-1], int)):
+        segments = segments[:-1]
+    if not segments:
         return None
-    value = value_in(item.value, steps)
+    value = value_in(item.value, segments)
     # The value of a misplaced field, or of a variable or parameter, may be a secret.
     is_unknown = fault.consequence is Consequence.UNKNOWN_FIELD
-    hides_value = is_unknown or not {"substitute", "helm", "plugin"}.isdisjoint(steps)
+    hides_value = is_unknown or not {"substitute", "helm", "plugin"}.isdisjoint(segments)
     identity = item.kind, item.namespace, item.name
 
     def find_in(text: bytes, *, hides_value: bool) -> ManifestField | None:
         manifest = ManifestText(item.source.file, text)
-        return manifest.find(*identity, item.source.line, steps, hides_value=hides_value)
+        return manifest.find(*identity, item.source.line, segments, hides_value=hides_value)
 
     if written := find_in(item.text, hides_value=False):
         is_same = isinstance(value, dict | list) or written.value == format_scalar(value)

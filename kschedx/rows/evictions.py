@@ -56,7 +56,7 @@ def eviction_rows(
     describe = _victims_and_fates if with_fates else _only_victims
     victims = describe(outcome, naming)
     for text in (*victims, *_describe_budgets(outcome, naming)):
-        yield Row(label, text, is_replayed=True)
+        yield Row(label, text, is_computed=True)
     yield from _doubt_rows(outcome, naming)
 
 
@@ -72,9 +72,9 @@ def rows_beside_table(outcome: Outcome, naming: Naming) -> Iterator[Row]:
             restart_group,
         ),
     ):
-        yield Row(Label.PREEMPTION, text, is_replayed=True)
+        yield Row(Label.PREEMPTION, text, is_computed=True)
     for text in _describe_budgets(outcome, naming):
-        yield Row(Label.PREEMPTION, text, is_detail=True, is_replayed=True)
+        yield Row(Label.PREEMPTION, text, is_detail=True, is_computed=True)
     yield from _doubt_rows(outcome, naming)
 
 
@@ -89,7 +89,7 @@ def rows_beside_victims(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     cascade = _CASCADE if outcome.cascades else ""
     restart_group = restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
     for text in filter(None, (cascade, restart_group, *_describe_budgets(outcome, naming))):
-        yield Row(Label.PREEMPTION, text, is_replayed=True)
+        yield Row(Label.PREEMPTION, text, is_computed=True)
     yield from _doubt_rows(outcome, naming)
 
 
@@ -113,7 +113,7 @@ def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
         have = inflect(harm.most, "pod has", "pods have")
         at_most = " at most" if len(harm.priorities) > 1 else ""
         text = f"the evicted {have} priority {harm.priorities[-1]}{at_most}"
-        yield Row(Label.PREEMPTION, text, is_replayed=True)
+        yield Row(Label.PREEMPTION, text, is_computed=True)
 
 
 def all_victims(outcome: Outcome, naming: Naming) -> str:
@@ -180,10 +180,10 @@ def _victims_and_fates(outcome: Outcome, naming: Naming) -> Iterator[str]:
 
 def _severity(loss: Loss) -> tuple[bool, ...]:
     """Return a sort key that is highest for a workload that surely stays down."""
-    is_lasting = bool(loss.most_pending) and not loss.were_pending
+    is_permanent = bool(loss.most_pending) and not loss.were_pending
     return (
-        is_lasting and loss.most_pending >= loss.of,
-        is_lasting,
+        is_permanent and loss.most_pending >= loss.of,
+        is_permanent,
         bool(loss.fewest_pending),
         loss.most >= loss.of,
         bool(loss.fewest),

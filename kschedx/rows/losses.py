@@ -92,4 +92,4 @@ def doubt_rows(effects: Sequence[Effect]) -> Iterator[Row]:
 
 def harm_row(text: str) -> Row:
     """Return a row on harm that a simulation has shown."""
-    return Row(Label.HARM, text, is_replayed=True)
+    return Row(Label.HARM, text, is_computed=True)

@@ -74,7 +74,7 @@ class Row(Record):
     """The object and field from which the cluster's own words are quoted; null for other rows."""
     is_detail: bool = False
     """Whether only --details shows the row."""
-    is_replayed: Hidden[bool] = False
+    is_computed: Hidden[bool] = False
     """Whether the row comes from kschedx's simulation of the scheduler or another component."""
     is_said_once: Hidden[bool] = False
     """Whether a row that several fixes of a card have is shown only under the first of them."""
@@ -95,7 +95,7 @@ class Row(Record):
         """Return a row for a plain text, or for a `Statement`, whose source the row keeps."""
         statement = as_statement(sentence)
         return cls(
-            label, statement.text, source=statement.source, is_replayed=statement.is_replayed
+            label, statement.text, source=statement.source, is_computed=statement.is_computed
         )
 
     @published
@@ -107,7 +107,7 @@ class Row(Record):
     def statement(self) -> Statement:
         """The row as one plain line, such as "Needs: 2 cpu"."""
         text = " ".join(filter(None, (self.text, *self.lines)))
-        return Statement(f"{self.label}: {text}", self.source, self.is_replayed)
+        return Statement(f"{self.label}: {text}", self.source, self.is_computed)
 
     def as_detail(self) -> Self:
         """Return a copy of the row that only --details shows."""
@@ -116,7 +116,7 @@ class Row(Record):
 
 def result_row(text: str) -> Row:
     """Return the Result row of a simulation."""
-    return Row(Label.RESULT, f"{text} (simulated)", is_replayed=True)
+    return Row(Label.RESULT, f"{text} (simulated)", is_computed=True)
 
 
 def not_simulated_row(text: str = "") -> Row:

@@ -6,7 +6,7 @@ from functools import singledispatch
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import RaiseNodePoolLimit
 from kschedx.advice.edits.creation import SetResources
-from kschedx.advice.edits.edit import Edit, Wording
+from kschedx.advice.edits.edit import Edit, FixScope
 from kschedx.advice.edits.placement import LowerMinDomains
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.workloads import RaiseQuota, ScaleDown, SetStrategy
@@ -33,13 +33,13 @@ def below(resource: str, value: int) -> list[int]:
 
 
 @singledispatch
-def one_step_less(edit: Edit, wording: Wording) -> Iterator[Edit]:
+def one_step_less(edit: Edit, scope: FixScope) -> Iterator[Edit]:
     """Yield the edit with one step less, once for each of its amounts."""
     yield from list(edit.milder_versions())[-1:]
 
 
 @one_step_less.register
-def _nodes(edit: AddNode, wording: Wording) -> Iterator[Edit]:
+def _nodes(edit: AddNode, scope: FixScope) -> Iterator[Edit]:
     """Sizes of nodes are whole cores, Gi or devices."""
     yield from edit.milder_versions()[-1:]
     for name, size in edit.larger_resources:
@@ -51,7 +51,7 @@ def _nodes(edit: AddNode, wording: Wording) -> Iterator[Edit]:
 
 
 @one_step_less.register
-def _node_pool(edit: RaiseNodePoolLimit, wording: Wording) -> Iterator[Edit]:
+def _node_pool(edit: RaiseNodePoolLimit, scope: FixScope) -> Iterator[Edit]:
     for name, limit in edit.limits:
         for lower in below(name, scheduler_amount(name, limit)):
             limits = dict(edit.limits) | {name: format_exact(name, lower)}
@@ -59,7 +59,7 @@ def _node_pool(edit: RaiseNodePoolLimit, wording: Wording) -> Iterator[Edit]:
 
 
 @one_step_less.register
-def _quota(edit: RaiseQuota, wording: Wording) -> Iterator[Edit]:
+def _quota(edit: RaiseQuota, scope: FixScope) -> Iterator[Edit]:
     """The next rollout is a part of the goal."""
     yield from (each for each in edit.milder_versions()[-1:] if each.after >= edit.for_rollout)
 
@@ -73,9 +73,9 @@ def _kueue(edit: QueueingChange, words: None) -> Iterator[Edit]:
 
 
 @one_step_less.register
-def _resources(edit: SetResources, wording: Wording) -> Iterator[Edit]:
+def _resources(edit: SetResources, scope: FixScope) -> Iterator[Edit]:
     """A step leads toward the present amount. Without one, the fix only names a usual amount."""
-    pod = admit_pod(wording.pod, Admission(wording.cluster.snapshot, Release(35)), "")
+    pod = admit_pod(scope.pod, Admission(scope.cluster.snapshot, Release(35)), "")
     name, amounts = edit.resource, dict(edit.amounts)
     for container in containers_of(pod.spec):
         present = getattr(container.resources, edit.side)
@@ -90,56 +90,56 @@ def _resources(edit: SetResources, wording: Wording) -> Iterator[Edit]:
 
 
 @one_step_less.register
-def _default_limit(edit: RaiseDefaultLimit, wording: Wording) -> Iterator[Edit]:
+def _default_limit(edit: RaiseDefaultLimit, scope: FixScope) -> Iterator[Edit]:
     for lower in below(edit.resource, scheduler_amount(edit.resource, edit.limit)):
         yield replace(edit, limit=format_exact(edit.resource, lower))
 
 
 @one_step_less.register
-def _claims(edit: ShrinkClaimTemplate, wording: Wording) -> Iterator[Edit]:
+def _claims(edit: ShrinkClaimTemplate, scope: FixScope) -> Iterator[Edit]:
     """Disks have whole Gi."""
     larger = round_up("storage", scheduler_amount("storage", edit.amount) + GI)
     yield replace(edit, amount=format_exact("storage", larger))
 
 
 @one_step_less.register
-def _priority(edit: RaisePriority, wording: Wording) -> Iterator[Edit]:
+def _priority(edit: RaisePriority, scope: FixScope) -> Iterator[Edit]:
     """An existing class has the next lower one as its step, and a new class the next value."""
-    classes = wording.cluster.snapshot.all(PriorityClass).values()
+    classes = scope.cluster.snapshot.all(PriorityClass).values()
     lower = sorted((each.value, each.name) for each in classes if each.value < edit.priority)
     for value, name in lower[-1:] if edit.priority_class else [(edit.priority - 1, "")]:
-        if value >= (wording.pod.spec.priority or 0):
+        if value >= (scope.pod.spec.priority or 0):
             yield replace(edit, priority=value, priority_class=name)
 
 
 @one_step_less.register
-def _strategy(edit: SetStrategy, wording: Wording) -> Iterator[Edit]:
+def _strategy(edit: SetStrategy, scope: FixScope) -> Iterator[Edit]:
     if edit.max_unavailable > 1:  # maxSurge and maxUnavailable cannot both be 0
         yield replace(edit, max_unavailable=edit.max_unavailable - 1)
 
 
 @one_step_less.register
-def _partition(edit: LowerPartition, wording: Wording) -> Iterator[Edit]:
+def _partition(edit: LowerPartition, scope: FixScope) -> Iterator[Edit]:
     yield replace(edit, partition=edit.partition + 1)
 
 
 @one_step_less.register
-def _scale(edit: ScaleDown, wording: Wording) -> Iterator[Edit]:
+def _scale(edit: ScaleDown, scope: FixScope) -> Iterator[Edit]:
     if edit.pods[1:]:
         yield replace(edit, replicas=edit.replicas + 1, pods=edit.pods[:-1])
 
 
 @one_step_less.register
-def _domains(edit: LowerMinDomains, wording: Wording) -> Iterator[Edit]:
+def _domains(edit: LowerMinDomains, scope: FixScope) -> Iterator[Edit]:
     yield replace(edit, after=edit.after + 1)
 
 
 @one_step_less.register
-def _budget(edit: CountBudgetInPods, wording: Wording) -> Iterator[Edit]:
+def _budget(edit: CountBudgetInPods, scope: FixScope) -> Iterator[Edit]:
     yield replace(edit, pods=edit.pods + 1)
 
 
 @one_step_less.register
-def _maximum(edit: RaiseMaximum, wording: Wording) -> Iterator[Edit]:
+def _maximum(edit: RaiseMaximum, scope: FixScope) -> Iterator[Edit]:
     for lower in below(edit.resource, scheduler_amount(edit.resource, edit.after)):
         yield replace(edit, after=format_exact(edit.resource, lower))

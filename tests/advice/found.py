@@ -5,7 +5,7 @@ from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod, solve_pod_further
 from kschedx.advice.searches.solver import SolverSearch
-from kschedx.advice.wording.fixes import wording_for
+from kschedx.advice.wording.fixes import scope_for
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -51,4 +51,4 @@ def fixes_for_pod(
             )
         return found
 
-    return advise(SolverSearch(solve, wording_for(attempt.pod.pod, cluster)))
+    return advise(SolverSearch(solve, scope_for(attempt.pod.pod, cluster)))

@@ -272,7 +272,7 @@ def places_of(codes, results):
     for fixes in results:
         for fix in (*fixes.items, *fixes.avoid):
             if "+".join(dict.fromkeys(fix.codes)) == codes:
-                places.add(WARNINGS if fix.harm else DETAILS if fix.rule else CARD)
+                places.add(WARNINGS if fix.veto else DETAILS if fix.rule else CARD)
     return places
 
 

@@ -15,7 +15,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.in_cluster import InCluster
-from kschedx.advice.wording.fixes import describe_fix, wording_for
+from kschedx.advice.wording.fixes import describe_fix, scope_for
 from kschedx.base.record import replace
 from kschedx.model.api.node import Taint
 from kschedx.model.cluster.wording.names import relative_name
@@ -56,10 +56,10 @@ class Unworded(KeyedEdit):
 
 
 def in_words(fixes: Fixes) -> Fixes:
-    wording = wording_for(POD, CLUSTER)
-    items = tuple(describe_fix(InCluster(wording).deliver(each), wording) for each in fixes.items)
+    scope = scope_for(POD, CLUSTER)
+    items = tuple(describe_fix(InCluster(scope).deliver(each), scope) for each in fixes.items)
     return replace(
-        fixes, items=items, avoid=tuple(describe_fix(each, wording) for each in fixes.avoid)
+        fixes, items=items, avoid=tuple(describe_fix(each, scope) for each in fixes.avoid)
     )
 
 
@@ -141,8 +141,8 @@ def test_long_command_is_shown_on_one_line() -> None:
 
 
 def test_only_a_tempting_and_destructive_change_is_shown_without_details() -> None:
-    label = Fix((LabelNode("n1", "a", "b"),), harm="the label would be false")
-    delete = Fix((DeletePods("n1", ("default/low",)),), harm="nothing recreates default/low")
+    label = Fix((LabelNode("n1", "a", "b"),), veto="the label would be false")
+    delete = Fix((DeletePods("n1", ("default/low",)),), veto="nothing recreates default/low")
     fixes = Fixes(avoid=(label, delete, delete))
 
     assert screen(fixes).count("Do not") == 1

@@ -58,7 +58,7 @@ def fixes(*objects: Object) -> list[str]:
     fixes = [
         f"{fix.message} -> {', '.join(fix.trial.nodes)}" for fix in found.items if fix.is_simulated
     ]
-    return [*fixes, *(f"don't {fix.message}: {fix.harm}" for fix in found.avoid)]
+    return [*fixes, *(f"don't {fix.message}: {fix.veto}" for fix in found.avoid)]
 
 
 CASES: dict[str, tuple[Sequence[Object], list[str]]] = {

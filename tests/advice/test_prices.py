@@ -7,7 +7,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.prices import estimate_restart
 from kschedx.model.api.node import Taint
@@ -52,9 +52,9 @@ def test_template_change_restarts_as_many_pods_as_the_strategy_allows(
     replica_set = msgspec.convert({"metadata": metadata | controlled_by("Deployment")}, ReplicaSet)
     owner = controlled_by("ReplicaSet" if kind is Deployment else kind.__name__)
     pods = [pod(f"web-{n}", node="n1" if n else "", metadata=owner) for n in range(running + 1)]
-    wording = Wording(cluster(node(), workload, replica_set, *pods), "default", pods[0], "web")
+    scope = FixScope(cluster(node(), workload, replica_set, *pods), "default", pods[0], "web")
 
-    restart = estimate_restart([AddToleration(Taint("a", "", "NoSchedule"))], wording)
+    restart = estimate_restart([AddToleration(Taint("a", "", "NoSchedule"))], scope)
 
     assert (restart.starts_rollout, restart.dip and restart.dip.lowest) == (starts, lowest)
 

@@ -32,7 +32,7 @@ def edits(fixes):
 
 
 def test_fixes_are_returned_without_duplicates_and_with_harmful_ones_last():
-    problem = Table((B,), (LABEL,), (A,), (A,), outcomes={(B,): Fix((B,), harm="it hurts")})
+    problem = Table((B,), (LABEL,), (A,), (A,), outcomes={(B,): Fix((B,), veto="it hurts")})
     fixes = search(problem, SearchLimits(), Review(FIX_RULES))
     assert edits(fixes) == [(LABEL,), (A,), (B,)]
 

@@ -163,7 +163,7 @@ def test_hostile_text_stays_text_in_every_part_of_a_card(colour: bool, details: 
         look_for=text(),
         result=text(),
     )
-    harmful = Fix((ManualStep(both := text()),), harm=BAD).with_description(both)
+    harmful = Fix((ManualStep(both := text()),), veto=BAD).with_description(both)
     card = Card(
         verdict=text(),
         rows=(Row(Label.REPORTED, text()), Row(Label.IN_GIT, text(), (f"+ {text()}",))),

@@ -45,7 +45,7 @@ def readiness(name: str, workload: str) -> tuple[int, int, int]:
 def test_1_all_nodes_are_cordoned_first_and_each_has_its_own_timeout() -> None:
     maintenance = played("drain-all-by-selector")
 
-    assert [step.action for step in maintenance.steps[:3]] == ["cordoned"] * 3
+    assert [event.action for event in maintenance.node_events[:3]] == ["cordoned"] * 3
     assert [node.drained for node in maintenance.drained] == [True, False, False]
     assert all(node.ended - node.began >= 32 for node in maintenance.drained[1:])
 

@@ -18,7 +18,7 @@ from kschedx.advice.edits.accept_new_pool import AcceptNewPool
 from kschedx.advice.edits.added_nodes import AddNode, had_node_in_zone_of_volume
 from kschedx.advice.edits.autoscaler import AddNodeGroup
 from kschedx.advice.edits.cloud_pools import CloudPool, lookup_rows
-from kschedx.advice.edits.edit import Edits, Step, Wording
+from kschedx.advice.edits.edit import Edits, FixScope, Step
 from kschedx.advice.edits.moves import replicas
 from kschedx.advice.edits.node_words import NEW_DOMAIN_PREFIX
 from kschedx.advice.edits.required_labels import required_label_keys
@@ -62,20 +62,20 @@ _SAFE_LABEL_OR_TAINT: Final = lazy_compile(r"\w[\w./-]*=[\w.-]*(:\w+)?", re.ASCI
 """Matches a label or a taint that is safe to put into a cloud's command line as it is."""
 
 
-def can_join_existing_pool(edit: AddNode, wording: Wording) -> bool:
+def can_join_existing_pool(edit: AddNode, scope: FixScope) -> bool:
     """Return whether the pool of the copied node can add the edit's nodes, in their zone."""
     if edit.needs_new_pool:
         return False
-    zones = wording.target_pools.all_pools.by_node[edit.copied_node].zones
-    zone = edit.added_nodes(wording).zone
-    return zone in ("", *zones) or had_node_in_zone_of_volume(edit, wording)
+    zones = scope.target_pools.all_pools.by_node[edit.copied_node].zones
+    zone = edit.added_nodes(scope).zone
+    return zone in ("", *zones) or had_node_in_zone_of_volume(edit, scope)
 
 
-def nodes_of_new_pools(edits: Edits, wording: Wording) -> list[AddNode]:
+def nodes_of_new_pools(edits: Edits, scope: FixScope) -> list[AddNode]:
     """Return the nodes of each pool that the edits of a fix have to create."""
     nodes = [edit.node for edit in edits if isinstance(edit, AddNodeGroup)]
     additions = (edit for edit in edits if isinstance(edit, AddNode))
-    return [*nodes, *(edit for edit in additions if not can_join_existing_pool(edit, wording))]
+    return [*nodes, *(edit for edit in additions if not can_join_existing_pool(edit, scope))]
 
 
 def _numbered(placeholder: str, number: int) -> str:
@@ -87,7 +87,7 @@ class NewPool(Record, dict=True):
     """A pool of EKS, GKE or AKS that is created for the nodes of an edit."""
 
     edit: AddNode
-    wording: Wording
+    scope: FixScope
     source_pool: CloudPool
     """The existing pool of the copied node, which gives the cloud and the cluster's names."""
     node: Node
@@ -96,12 +96,12 @@ class NewPool(Record, dict=True):
     """The pool's place among those that the fix creates, as for nodes in several zones."""
 
     @classmethod
-    def of(cls, edit: AddNode, wording: Wording, number: int = 1) -> Self | None:
+    def of(cls, edit: AddNode, scope: FixScope, number: int = 1) -> Self | None:
         """Return the pool for the edit's nodes; None if no command is known to create it."""
-        model = CloudPool.of(edit.copied_node, wording.cluster)
+        model = CloudPool.of(edit.copied_node, scope.cluster)
         if model is None or not model.kind.create:
             return None
-        pool = cls(edit, wording, model, edit.empty_node(wording.cluster).node, number)
+        pool = cls(edit, scope, model, edit.empty_node(scope.cluster).node, number)
         if number > 1 and pool._selected_name:
             return None  # an earlier pool has taken that name
         pairs = (*_format_labels(pool._labels), *map(_format_taint, pool._taints))
@@ -126,7 +126,7 @@ class NewPool(Record, dict=True):
     def _required_labels(self) -> Mapping[str, str]:
         """The labels that the nodes must have."""
         keys = {
-            *required_label_keys(self.wording.pod, self.wording.cluster),
+            *required_label_keys(self.scope.pod, self.scope.cluster),
             *dict(self.edit.labels),
         }
         return {key: self.node.labels[key] for key in sorted(keys & self.node.labels.keys())}
@@ -134,7 +134,7 @@ class NewPool(Record, dict=True):
     @cached_property
     def _extended_resources(self) -> list[str]:
         """The extended resources that the pod requests."""
-        requests = self.wording.cluster.view(self.wording.pod).requests
+        requests = self.scope.cluster.view(self.scope.pod).requests
         return sorted(name for name, amount in requests.items() if amount and "/" in name)
 
     @cached_property
@@ -206,14 +206,14 @@ class NewPool(Record, dict=True):
         """Yield the edits that let a pod use the new pool, if it selects the old one by name."""
         if self._selected_name:
             return  # the pod already selects the new pool's name
-        pod = self.wording.pod
+        pod = self.scope.pod
         is_old_pool_too_small = dict(self.edit.larger_resources).keys() - {PODS}
         has_other_replicas = (
-            pod.metadata.controller and len([*replicas(pod, self.wording.cluster)]) != 1
+            pod.metadata.controller and len([*replicas(pod, self.scope.cluster)]) != 1
         )
         # Other pods of the workload may depend on the old pool's room or zones.
         needs_old_room = has_other_replicas and not is_old_pool_too_small
-        zone = self.edit.added_nodes(self.wording).zone
+        zone = self.edit.added_nodes(self.scope).zone
         keeps_old = bool(needs_old_room or zone or self.number > 1)
         for key in self._cloud_options.name_labels:
             edit = AcceptNewPool(key, self.name, keeps_old)
@@ -227,13 +227,13 @@ class NewPool(Record, dict=True):
         """
         edit = self.edit
         kind = self.source_pool.kind
-        zone = edit.added_nodes(self.wording).zone
+        zone = edit.added_nodes(self.scope).zone
         if kind.cloud is GOOGLE:  # or else each of the cluster's zones gets that many nodes
             zone = zone or self.node.labels.get(ZONE, NEW_DOMAIN_PREFIX)
         labels = _format_labels(
             {key: value for key, value in self._labels.items() if not _is_reserved(key)}
         )
-        old_zones = self.wording.target_pools.all_pools.by_node[edit.copied_node].zones
+        old_zones = self.scope.target_pools.all_pools.by_node[edit.copied_node].zones
         values = {
             "new_pool": self.name,
             **self._machine_values(),
@@ -262,7 +262,7 @@ class NewPool(Record, dict=True):
         machine_type = labels.get(INSTANCE_TYPE, "")  # if empty, the command gets a placeholder
         gpu_type = self.node.labels.get(GKE_GPU_TYPE, "")
         allocatable = {
-            **self.wording.cluster.nodes[self.edit.copied_node].allocatable,
+            **self.scope.cluster.nodes[self.edit.copied_node].allocatable,
             **larger_resources,
         }
         gpus = allocatable.get(NVIDIA_GPU) or 1
@@ -274,7 +274,7 @@ class NewPool(Record, dict=True):
 
     def _hint_rows(self) -> Iterator[Row]:
         """Yield what the user should know before running the command."""
-        nodes = self.wording.cluster.nodes.values()
+        nodes = self.scope.cluster.nodes.values()
         unset = _format_labels(
             {key: value for key, value in self._labels.items() if CLOUD_LABEL_KEY.match(key)}
         )
@@ -340,7 +340,7 @@ _NOT_COPIED: Final = dict.fromkeys(("annotations", "ownerReferences"))
 
 
 def with_machine_set(
-    step: Step, edit: AddNode, wording: Wording, maximum: int = 0, number: int = 1
+    step: Step, edit: AddNode, scope: FixScope, maximum: int = 0, number: int = 1
 ) -> Step | None:
     """Return the step with a command that copies the OpenShift MachineSet of the copied node.
 
@@ -348,10 +348,10 @@ def with_machine_set(
     size, labels and taints. With a `maximum`, the new MachineSet starts empty and gets a
     MachineAutoscaler. `number` is its place among those that the fix creates.
     """
-    pool = CloudPool.of(edit.copied_node, wording.cluster)
+    pool = CloudPool.of(edit.copied_node, scope.cluster)
     if pool is None or pool.kind is not OPENSHIFT:
         return None
-    machine = _machine_spec_changes(edit, wording)
+    machine = _machine_spec_changes(edit, scope)
     if machine is None:
         return None
     name = _numbered(NEW_POOL, number)
@@ -385,19 +385,19 @@ def _machine_autoscaler(name: str, namespace: str, maximum: int) -> dict[str, An
     }
 
 
-def _machine_spec_changes(edit: AddNode, wording: Wording) -> dict[str, Any] | None:
+def _machine_spec_changes(edit: AddNode, scope: FixScope) -> dict[str, Any] | None:
     """Return the fields in which the new Machines differ from the old ones, as a merge patch.
 
     Return None if they do not differ, or if a copy of the MachineSet cannot produce them.
     """
     labels = dict(edit.labels)
-    node = edit.empty_node(wording.cluster).node
+    node = edit.empty_node(scope.cluster).node
     machine_type = labels.pop(INSTANCE_TYPE, "MACHINE_TYPE" if edit.larger_resources else "")
     # Another zone would need its subnet, and another platform its machine image.
     changes_zone_or_platform = any(
         is_zone_label(key) or key in (*OS_LABELS, *MACHINE_LABELS) for key in labels
     )
-    cloud = cloud_of(wording.cluster.nodes[edit.copied_node].node)
+    cloud = cloud_of(scope.cluster.nodes[edit.copied_node].node)
     if changes_zone_or_platform or edit.as_worker or (machine_type and cloud is None):
         return None
     spec: dict[str, Any] = {}

@@ -1,7 +1,7 @@
 """Builds the commands with which a fix adds nodes, such as `az aks nodepool scale`.
 
 A fix describes new nodes as an `AddNode` edit: copies of an existing node. Depending on that node's
-pool, the command resizes the pool, raises its autoscaler's limits, or creates a new pool. `wording`
+pool, the command resizes the pool, raises its autoscaler's limits, or creates a new pool. `scope`
 holds the pending pod and its cluster, and a row is a labelled line of the answer.
 
 `growth` has a pool's present limits, `minimum` and `maximum`, and the value that a limit needs for
@@ -23,7 +23,7 @@ from kschedx.advice.commands.new_pools import (
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import AddNodeGroup
 from kschedx.advice.edits.cloud_pools import CloudPool, cloud_command
-from kschedx.advice.edits.edit import Edits, Step, Wording, remedy_kind_of
+from kschedx.advice.edits.edit import Edits, FixScope, Step, remedy_kind_of
 from kschedx.advice.edits.node_words import NEW_DOMAIN_PREFIX
 from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.kubectl.pool_growth import PoolResize
@@ -48,7 +48,7 @@ _StepAndRows = tuple[Step, list[Row]]
 
 
 def with_node_commands(
-    given: Sequence[Step], edits: Edits, wording: Wording
+    given: Sequence[Step], edits: Edits, scope: FixScope
 ) -> tuple[list[Step], list[Row]]:
     """Return the `given` steps of a fix, with commands for those that add nodes.
 
@@ -57,20 +57,20 @@ def with_node_commands(
     steps: list[Step] = []
     rows: list[Row] = []
     node_edits = [edit for edit in edits if isinstance(edit, AddNode)]
-    new_pools = nodes_of_new_pools(edits, wording)
+    new_pools = nodes_of_new_pools(edits, scope)
     for step, next_step in zip_longest(given, given[1:]):
         edit = step.edit
         if isinstance(edit, AddNodeGroup):
             completed, new_rows = _with_new_pool_command(
-                step, edit.node, new_pools, wording, edit.after
+                step, edit.node, new_pools, scope, edit.after
             )
             steps.append(completed)
             rows += new_rows
         elif isinstance(edit, AddNode):
             # `edits` may have a newer version of the edit than the step has.
             edit = next((other for other in node_edits if other.name == edit.name), edit)
-            completed, new_rows = _with_add_command(step, edit, node_edits, new_pools, wording)
-            label_steps = list(_label_steps(edit, wording)) if completed.command else []
+            completed, new_rows = _with_add_command(step, edit, node_edits, new_pools, scope)
+            label_steps = list(_label_steps(edit, scope)) if completed.command else []
             # Consecutive steps that add nodes share one wait, unless nodes are labelled between.
             more_nodes_follow = next_step and isinstance(next_step.edit, AddNode)
             if label_steps or not more_nodes_follow:
@@ -78,16 +78,16 @@ def with_node_commands(
                 wait = f"until the new {inflect(count, 'node is', 'nodes are')} Ready"
                 completed = replace(completed, wait=wait)
             steps += [completed, *label_steps]
-            rows += [*new_rows, *_what_if_rows(edit, wording)]
+            rows += [*new_rows, *_what_if_rows(edit, scope)]
         else:
             steps.append(step)
     return steps, list(dict.fromkeys(rows))
 
 
-def _what_if_rows(edit: AddNode, wording: Wording) -> Iterator[Row]:
+def _what_if_rows(edit: AddNode, scope: FixScope) -> Iterator[Row]:
     """Yield a note if the edit's pool has nodes of --add-nodes, which the real pool lacks."""
-    pool = wording.target_pools.all_pools.by_node[edit.copied_node]
-    if assumed := wording.cluster.snapshot.what_if_nodes.intersection(pool.nodes):
+    pool = scope.target_pools.all_pools.by_node[edit.copied_node]
+    if assumed := scope.cluster.snapshot.what_if_nodes.intersection(pool.nodes):
         nodes = format_count(len(assumed), "assumed node")
         yield Row(Label.NOTE, f"that is besides the {nodes}, which the pool's size must include")
 
@@ -97,13 +97,13 @@ def _with_add_command(
     edit: AddNode,
     node_edits: Sequence[AddNode],
     new_pools: Sequence[AddNode],
-    wording: Wording,
+    scope: FixScope,
 ) -> _StepAndRows:
     """Give the step the command that adds the edit's nodes, if one is known.
 
     `node_edits` are all edits of the fix that add nodes, and `new_pools` those that need a pool.
     """
-    profile = wording.cluster.nodes[edit.copied_node].labels.get(MINIKUBE_PROFILE, "")
+    profile = scope.cluster.nodes[edit.copied_node].labels.get(MINIKUBE_PROFILE, "")
     copies = [other for other in node_edits if not (other.larger_resources or other.labels)]
     count = sum(other.count for other in copies)
     are_few_plain_copies = edit in copies and count <= _MAX_LOCAL_NODES
@@ -111,27 +111,27 @@ def _with_add_command(
         # Equal commands of several steps are printed once, so each adds the nodes of all.
         commands = [cloud_command(ADD_MINIKUBE_NODE, names)] * count
         return replace(step, command=join_commands(commands)), []
-    if not can_join_existing_pool(edit, wording):
-        return _with_new_pool_command(step, edit, new_pools, wording)
+    if not can_join_existing_pool(edit, scope):
+        return _with_new_pool_command(step, edit, new_pools, scope)
     # A command sets the size of a pool, so it must count all nodes that the fix adds to that pool.
     pool_edits = [
         other
         for other in node_edits
-        if _size_setting_key(other, wording) == _size_setting_key(edit, wording)
-        and can_join_existing_pool(other, wording)
+        if _size_setting_key(other, scope) == _size_setting_key(edit, scope)
+        and can_join_existing_pool(other, scope)
     ]
-    return _with_resize_command(step, edit, pool_edits, wording)
+    return _with_resize_command(step, edit, pool_edits, scope)
 
 
 def _with_resize_command(
-    step: Step, edit: AddNode, pool_edits: Sequence[AddNode], wording: Wording
+    step: Step, edit: AddNode, pool_edits: Sequence[AddNode], scope: FixScope
 ) -> _StepAndRows:
     """Give the step the command that grows an existing pool by the nodes of all `pool_edits`."""
-    additions = [part for other in pool_edits for part in other.added_nodes_by_zone(wording)]
-    growth = edit.growth(additions, wording)
+    additions = [part for other in pool_edits for part in other.added_nodes_by_zone(scope)]
+    growth = edit.growth(additions, scope)
     count = sum(addition.count for addition in additions)
     pool = CloudPool.of(
-        edit.copied_node, wording.cluster, growth.group, has_total=growth.has_total_limits
+        edit.copied_node, scope.cluster, growth.group, has_total=growth.has_total_limits
     )
     # `growth.group` is set only if Cluster Autoscaler manages the pool. A higher maximum does not
     # help if the autoscaler adds no node for these pods, or if the maximum is high enough already.
@@ -143,7 +143,7 @@ def _with_resize_command(
         note = f"also scale it to {growth.size}: by default, a higher minimum adds no node"
         return step, [Row(Label.NOTE, note)] if raises_minimum else []
 
-    rows = [*_zone_rows(pool_edits, growth, pool, wording)]
+    rows = [*_zone_rows(pool_edits, growth, pool, scope)]
     limits = {"minimum": growth.limit, "maximum": max(growth.limit, growth.maximum)}
     if raises_minimum:
         step = pool.add_commands_to(step, pool.kind.minimum, {**limits, "size": growth.size})
@@ -151,8 +151,8 @@ def _with_resize_command(
         return pool.add_commands_to(
             step, (pool.kind.maximum,), {**limits, "minimum": growth.minimum}
         ), rows
-    elif (size := _new_size(pool, growth, count, wording)) is None:
-        return _with_unknown_size(step, edit, count, pool, wording), rows
+    elif (size := _new_size(pool, growth, count, scope)) is None:
+        return _with_unknown_size(step, edit, count, pool, scope), rows
     else:
         step = pool.add_commands_to(step, (pool.kind.resize,), {"size": size})
         if maximum_option := pool.kind.with_maximum.format(size=size):
@@ -165,39 +165,39 @@ def _with_resize_command(
     return step, rows
 
 
-def _size_setting_key(edit: AddNode, wording: Wording) -> object:
+def _size_setting_key(edit: AddNode, scope: FixScope) -> object:
     """Return a key that is equal for edits whose nodes are added by changing the same size."""
-    pool = wording.target_pools.all_pools.by_node[edit.copied_node]
-    cloud_pool = CloudPool.of(edit.copied_node, wording.cluster) if pool.maximum is None else None
+    pool = scope.target_pools.all_pools.by_node[edit.copied_node]
+    cloud_pool = CloudPool.of(edit.copied_node, scope.cluster) if pool.maximum is None else None
     return cloud_pool if cloud_pool and cloud_pool.kind.sizes else pool.name
 
 
-def _new_size(pool: CloudPool, growth: PoolResize, count: int, wording: Wording) -> int | None:
+def _new_size(pool: CloudPool, growth: PoolResize, count: int, scope: FixScope) -> int | None:
     """Return the size to which to set the pool, so that it gets `count` more nodes.
 
     Return None if its present size is not certain, as when the input may lack nodes. A wrong number
     could shrink the pool.
     """
-    if not wording.cluster.snapshot.complete:
+    if not scope.cluster.snapshot.complete:
         return None
     if not pool.kind.sizes:
         return growth.size
-    current_size = pool.count_nodes(wording.cluster)
+    current_size = pool.count_nodes(scope.cluster)
     return None if current_size is None else current_size + count
 
 
 def _with_unknown_size(
-    step: Step, edit: AddNode, count: int, pool: CloudPool, wording: Wording
+    step: Step, edit: AddNode, count: int, pool: CloudPool, scope: FixScope
 ) -> Step:
     """Give the step a command with a placeholder for the size, and say how to work that out."""
-    confirm = _list_nodes_command(edit, wording)
+    confirm = _list_nodes_command(edit, scope)
     size = f"the node count plus {count}"
     if pool.kind.sizes:
         confirm = cloud_command(pool.kind.sizes, pool.names)
         size = f"its size, plus {count}"
     elif pool.kind.cloud is GOOGLE:
-        zone_count = len(wording.target_pools.all_pools.by_node[edit.copied_node].zones) or 1
-        count_per_zone = count if edit.added_nodes(wording).zone else math.ceil(count / zone_count)
+        zone_count = len(scope.target_pools.all_pools.by_node[edit.copied_node].zones) or 1
+        count_per_zone = count if edit.added_nodes(scope).zone else math.ceil(count / zone_count)
         if edit.zone_counts:  # the largest zone gets the fewest
             count_per_zone = min(in_zone for _, in_zone in edit.zone_counts)
         size = f"the most nodes in one zone, plus {count_per_zone}"
@@ -210,11 +210,11 @@ def _with_unknown_size(
 
 
 def _zone_rows(
-    edits: Sequence[AddNode], growth: PoolResize, pool: CloudPool, wording: Wording
+    edits: Sequence[AddNode], growth: PoolResize, pool: CloudPool, scope: FixScope
 ) -> Iterator[Row]:
     """Yield a warning if the command cannot choose the zone that the nodes must be in."""
-    needed = sorted({edit.added_nodes(wording).zone for edit in edits} - {""})
-    zones = sorted({*wording.target_pools.all_pools.by_node[edits[0].copied_node].zones, *needed})
+    needed = sorted({edit.added_nodes(scope).zone for edit in edits} - {""})
+    zones = sorted({*scope.target_pools.all_pools.by_node[edits[0].copied_node].zones, *needed})
     # A node group that is named after the needed zone is taken to be only in that zone.
     is_named_after_zone = len(needed) == 1 and needed[0] in pool.names.get("name", growth.group)
     # GKE grows every zone of a pool, and so also the needed one.
@@ -227,7 +227,7 @@ def _zone_rows(
 
 
 def _with_new_pool_command(
-    step: Step, edit: AddNode, new_pools: Sequence[AddNode], wording: Wording, maximum: int = 0
+    step: Step, edit: AddNode, new_pools: Sequence[AddNode], scope: FixScope, maximum: int = 0
 ) -> _StepAndRows:
     """Give the step the command that creates a pool for the edit's nodes, if one is known.
 
@@ -235,7 +235,7 @@ def _with_new_pool_command(
     `new_pools` has the nodes of all pools that the fix creates, each of which needs its own name.
     """
     number = new_pools.index(edit) + 1 if edit in new_pools else 1
-    pool = NewPool.of(edit, wording, number)
+    pool = NewPool.of(edit, scope, number)
     if pool is not None:
         if maximum and pool.labels_to_add_by_kubectl:
             labels = join_all(list(pool.labels_to_add_by_kubectl))
@@ -244,24 +244,24 @@ def _with_new_pool_command(
             )
             return step, [Row(Label.NOTE, note)]
         rows = list(pool.rows())
-        zone = edit.added_nodes(wording).zone
+        zone = edit.added_nodes(scope).zone
         if len(new_pools) > 1 and zone and not zone.startswith(NEW_DOMAIN_PREFIX):
             rows.append(Row(Label.NOTE, f"{pool.name} is the pool in zone {zone}"))
         return pool.add_command_to(step, maximum), rows
 
-    selected_pool_labels = wording.pod.spec.node_selector.keys() & POOL_LABELS
+    selected_pool_labels = scope.pod.spec.node_selector.keys() & POOL_LABELS
     selects_old_pool = selected_pool_labels - dict(edit.labels).keys()
-    step = with_machine_set(step, edit, wording, maximum, number) or step
+    step = with_machine_set(step, edit, scope, maximum, number) or step
     if selects_old_pool:
         return step, [Row(Label.NOTE, "the pod selects its pool by name, so change that too")]
     return step, []
 
 
-def _label_steps(edit: AddNode, wording: Wording) -> Iterator[Step]:
+def _label_steps(edit: AddNode, scope: FixScope) -> Iterator[Step]:
     """Yield the step that gives new nodes the labels that their pool does not give."""
-    labels: Mapping[str, str] = edit.extra_labels(wording)
-    if not can_join_existing_pool(edit, wording):
-        pool = NewPool.of(edit, wording)
+    labels: Mapping[str, str] = edit.extra_labels(scope)
+    if not can_join_existing_pool(edit, scope):
+        pool = NewPool.of(edit, scope)
         labels = pool.labels_to_add_by_kubectl if pool else {}
     pairs = [
         f"{key}={'NEW_VALUE' if value.startswith(NEW_DOMAIN_PREFIX) else value}"
@@ -272,30 +272,30 @@ def _label_steps(edit: AddNode, wording: Wording) -> Iterator[Step]:
         yield Step(LabelNode.code, f"label the new nodes with {join_all(pairs)}", command=command)
 
 
-def _list_nodes_command(edit: AddNode, wording: Wording) -> CommandLine:
+def _list_nodes_command(edit: AddNode, scope: FixScope) -> CommandLine:
     """Return the command that lists the nodes of the copied node's pool, with their zones."""
-    labels = wording.cluster.nodes[edit.copied_node].labels
+    labels = scope.cluster.nodes[edit.copied_node].labels
     pool_labels = [f"{key}={labels[key]}" for key in POOL_LABELS if labels.get(key)]
     selector = ("-l", pool_labels[0]) if pool_labels else ()
     zone_column = ("-L", ZONE) if ZONE in labels else ()
     return kubectl("get", "nodes", *selector, *zone_column)
 
 
-def refine_kind_by_pools(kind: RemedyKind, edits: Edits, wording: Wording) -> RemedyKind:
+def refine_kind_by_pools(kind: RemedyKind, edits: Edits, scope: FixScope) -> RemedyKind:
     """Return the kind of a fix, corrected by what is known about the pools that it grows.
 
     `GROW_POOL` becomes `NEW_POOL` if a pool cannot add the nodes. `ADD_MACHINES`, which means that
     there is no command, is withdrawn if commands turn out to exist.
     """
     node_edits = [edit for edit in edits if isinstance(edit, AddNode)]
-    if not all(can_join_existing_pool(edit, wording) for edit in node_edits):
+    if not all(can_join_existing_pool(edit, scope) for edit in node_edits):
         # For example, the pool has no node in the zone that the pod needs.
         return RemedyKind.NEW_POOL if kind is RemedyKind.GROW_POOL else kind
     if kind is not RemedyKind.ADD_MACHINES or not node_edits:
         return kind
     for edit in node_edits:
         # Only the autoscaler's status names some pools, such as those of Cluster API.
-        group = edit.growth([edit.added_nodes(wording)], wording).group
-        if not (group and CloudPool.of(edit.copied_node, wording.cluster, group)):
+        group = edit.growth([edit.added_nodes(scope)], scope).group
+        if not (group and CloudPool.of(edit.copied_node, scope.cluster, group)):
             return kind
     return remedy_kind_of(edits)

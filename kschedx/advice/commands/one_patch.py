@@ -46,7 +46,7 @@ def _joint_command(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> Comma
     """Return one command that makes all these steps, which have the same target."""
     last = steps[-1]
     if last.resource_patch is not None:
-        return last.joint_command  # `make_lasting` has built it from all edits up to this one
+        return last.joint_command  # `direct_to_source` has built it from all edits up to this one
     assert last.target is not None
     patch = tuple(operation for step in steps for operation in step.patch)
     # The pod spec of a Pod or Job is immutable, so such an object is recreated with the patch.

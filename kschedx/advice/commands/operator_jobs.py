@@ -8,7 +8,7 @@ settings with which it was created.
 from collections.abc import Callable, Iterator, Mapping
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, Wording
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.edits.manual import LOSES_DATA
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.recreation import still_waits_command
@@ -69,15 +69,15 @@ class RecreateJob(Edit):
     def message(self) -> str:
         return f"delete Job {self.job}{' and its claims' if self.with_claims else ''}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return f"delete Job {self.job}, which still has earlier settings of {self.owner}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         notes = self.owner.owner_kind.job_notes
-        for container in wording.pod.spec.containers:
+        for container in scope.pod.spec.containers:
             if container.name in notes:
                 yield Row(Label.NOTE, notes[container.name])
-        if bound := _bound_claim_names(self._claims(wording.pod, wording.cluster.snapshot)):
+        if bound := _bound_claim_names(self._claims(scope.pod, scope.cluster.snapshot)):
             yield Row(Label.HARM, f"the data of {noun_and_names('claim', bound)} is lost")
             yield LOSES_DATA
 

@@ -2,21 +2,20 @@
 
 A step is the instruction for one change, and its `target` is the object to change. For example, the
 pod template of a Job is immutable, so its step gets a row that the Job must be recreated. A
-`LastingStep` is a step with advice on where to make it, so that no tool such as Helm reverts it.
+`StepAtSource` is a step with advice on where to make it, so that no tool such as Helm reverts it.
 
 A step has an `owner` if it is made in an operator's custom resource instead of its target.
 `deployed_by` is the tool that deploys the target, and `scaled_by` what sets its replicas.
-`wording.new` is true if the pod does not exist yet.
 """
 
 from collections.abc import Iterator, Sequence
 from itertools import accumulate
 from typing import Any, Final
 
-from kschedx.advice.commands.lasting import LastingStep
+from kschedx.advice.commands.at_source import StepAtSource
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.drains import SetOperatorField
-from kschedx.advice.edits.edit import KUBELET, PodEdit, Step, Wording
+from kschedx.advice.edits.edit import KUBELET, FixScope, PodEdit, Step
 from kschedx.advice.kubectl.admission import unchecked_security_level
 from kschedx.advice.kubectl.as_written import ObjectChange
 from kschedx.advice.kubectl.diffs import Diff, field_diff, object_diff
@@ -41,30 +40,32 @@ _WHAT_TO_RECREATE: Final = {
 _JOB_KINDS: Final = ("Job", "Job.batch.volcano.sh", "CronJob")
 
 
-def recreation_clauses(steps: Sequence[Step], wording: Wording) -> Iterator[str]:
+def recreation_clauses(steps: Sequence[Step], scope: FixScope) -> Iterator[str]:
     """Yield clauses such as "recreate the pod", for the sentence that says what to do."""
     for step in steps:
-        if step.target and step.target.kind in _WHAT_TO_RECREATE and _target_exists(step, wording):
+        if step.target and step.target.kind in _WHAT_TO_RECREATE and _target_exists(step, scope):
             yield f"recreate {_WHAT_TO_RECREATE[step.target.kind]}"
 
 
-def _target_exists(step: Step, wording: Wording) -> bool:
+def _target_exists(step: Step, scope: FixScope) -> bool:
     """Return whether the step changes an object that exists already, and that no operator owns."""
-    is_planned = wording.new and step.target is not None and step.target.kind in POD_SPEC_PATHS
+    is_planned = scope.is_new_pod and step.target is not None and step.target.kind in POD_SPEC_PATHS
     return not (is_planned or step.owner)
 
 
-def step_consequence_rows(lasting_steps: Sequence[LastingStep], wording: Wording) -> Iterator[Row]:
+def step_consequence_rows(
+    steps_at_source: Sequence[StepAtSource], scope: FixScope
+) -> Iterator[Row]:
     """Yield what the steps entail. The "In git" rows that name a step's owner are left out."""
-    for lasting in lasting_steps:
-        yield from (row for row in lasting.rows if row.label is not Label.IN_GIT)
-        yield from _follow_up_rows(lasting.step, wording)
-    if any(_recreates_pod(lasting.step) for lasting in lasting_steps):
-        level = unchecked_security_level(wording.pod, wording.cluster.snapshot)
+    for at_source in steps_at_source:
+        yield from (row for row in at_source.rows if row.label is not Label.IN_GIT)
+        yield from _follow_up_rows(at_source.step, scope)
+    if any(_recreates_pod(at_source.step) for at_source in steps_at_source):
+        level = unchecked_security_level(scope.pod, scope.cluster.snapshot)
         if level:
             yield Row(Label.UNSURE, f"whether the new pod passes Pod Security level {level}")
-    deletes_pod = any(lasting.step.code == RecreatePods.code for lasting in lasting_steps)
-    if any(lasting.may_keep_pod for lasting in lasting_steps) and not deletes_pod:
+    deletes_pod = any(at_source.step.code == RecreatePods.code for at_source in steps_at_source)
+    if any(at_source.may_keep_pod for at_source in steps_at_source) and not deletes_pod:
         yield Row(Label.NOTE, "afterwards, delete the pod if its operator does not replace it")
 
 
@@ -73,7 +74,7 @@ def _recreates_pod(step: Step) -> bool:
     return is_for_pod and isinstance(step.edit, PodEdit) and bool(step.command)
 
 
-def _follow_up_rows(step: Step, wording: Wording) -> Iterator[Row]:
+def _follow_up_rows(step: Step, scope: FixScope) -> Iterator[Row]:
     """Yield what the user must do or know beyond the step's command, or in place of one."""
     target = step.target
     if step.code == RecreatePods.code and step.edit is None and not step.command:
@@ -82,10 +83,10 @@ def _follow_up_rows(step: Step, wording: Wording) -> Iterator[Row]:
         yield Row(Label.NOTE, f"afterwards, delete {pods} not replaced automatically")
     if target is None or target.kind in ("Node", KUBELET) or step.owner:
         return
-    name = _describe_target(target, wording)
+    name = _describe_target(target, scope)
     if step.changes_claim_template:
         yield Row(Label.NOTE, _claim_template_note(step))
-    elif target.kind in _JOB_KINDS and _target_exists(step, wording):
+    elif target.kind in _JOB_KINDS and _target_exists(step, scope):
         if harm := _job_harm(step, target, name):
             yield Row(Label.HARM, harm)
     elif step.command or step.patch or step.deployed_by or step.scaled_by:
@@ -93,12 +94,12 @@ def _follow_up_rows(step: Step, wording: Wording) -> Iterator[Row]:
     elif target.kind in WORKLOADS_BY_NAME:
         # There is no patch because the field is in the pod only, as when a webhook adds it.
         yield Row(Label.NOTE, f"not in the template of {name}: something else adds it to the pods")
-    elif target.kind not in POD_SPEC_PATHS and not _shows_own_diff(step, wording):
+    elif target.kind not in POD_SPEC_PATHS and not _shows_own_diff(step, scope):
         yield Row(Label.IN_GIT, f"change {name}")
 
 
-def _shows_own_diff(step: Step, wording: Wording) -> bool:
-    return step.edit is not None and any(row.lines for row in step.edit.rows(wording))
+def _shows_own_diff(step: Step, scope: FixScope) -> bool:
+    return step.edit is not None and any(row.lines for row in step.edit.rows(scope))
 
 
 def _claim_template_note(step: Step) -> str:
@@ -125,45 +126,45 @@ def _job_harm(step: Step, target: ObjectIdentity, name: str) -> str:
     return f"{name} must be deleted and recreated, so it loses any work that it has done"
 
 
-def _describe_target(target: ObjectIdentity, wording: Wording) -> str:
+def _describe_target(target: ObjectIdentity, scope: FixScope) -> str:
     """Return words such as "Job train", with the namespace only if it is not the answer's."""
     key = f"{target.namespace}/{target.name}".removeprefix("/")
-    return f"{target.kind} {wording.name(key)}"
+    return f"{target.kind} {scope.name(key)}"
 
 
 def diffs_by_owner(
-    lasting_steps: Sequence[LastingStep], wording: Wording
+    steps_at_source: Sequence[StepAtSource], scope: FixScope
 ) -> dict[tuple[Row, ...], list[Diff]]:
     """Return the steps' diffs, keyed by the "In git" rows that say where to make them.
 
     The first key is (), for the diffs of objects that no tool or operator manages.
     """
-    steps = [lasting.step for lasting in lasting_steps]
+    steps = [at_source.step for at_source in steps_at_source]
     by_owner: dict[tuple[Row, ...], list[Diff]] = {(): []}
-    for lasting in lasting_steps:
-        step = lasting.step
-        diffs = by_owner.setdefault(lasting.owner_rows, [])
-        diff = lasting.diff if step.owner else _diff_of_patches(step.target, steps, wording)
-        diff = diff or _scaling_diff(step, wording) or _operator_field_diff(step, wording)
+    for at_source in steps_at_source:
+        step = at_source.step
+        diffs = by_owner.setdefault(at_source.owner_rows, [])
+        diff = at_source.diff if step.owner else _diff_of_patches(step.target, steps, scope)
+        diff = diff or _scaling_diff(step, scope) or _operator_field_diff(step, scope)
         if diff is not None and diff not in diffs:
             diffs.append(diff)
     return by_owner
 
 
 def _diff_of_patches(
-    target: ObjectIdentity | None, steps: Sequence[Step], wording: Wording
+    target: ObjectIdentity | None, steps: Sequence[Step], scope: FixScope
 ) -> Diff | None:
     """Return one diff for all patches that the steps make to an object; None if there is none."""
     patch = [operation for step in steps if step.target == target for operation in step.patch]
     if target is None or target.kind == KUBELET or not patch:
         return None
-    snapshot = wording.cluster.snapshot
+    snapshot = scope.cluster.snapshot
     item = find_object(target, snapshot)
     before = as_document(item) if item is not None else {}
     if target.kind in POD_SPEC_PATHS and (item is None or target.kind in ("Pod", *_JOB_KINDS)):
         # Such a patch is for the pod spec as a manifest has it, so that spec is wrapped in the
         # fields that lead to it. No manifest has `priority`, which is computed from the class.
-        source = find_recreatable(target, wording.pod, snapshot) or wording.pod
+        source = find_recreatable(target, scope.pod, snapshot) or scope.pod
         before = as_document(replace(manifest_pod_spec(source), priority=None))
         for field in reversed(POD_SPEC_PATHS[target.kind].split("/")[1:]):
             before = {field: before}
@@ -171,15 +172,15 @@ def _diff_of_patches(
         # The patch needs a field that kschedx does not read, so take the object as it was given.
         before = snapshot.original(item) or _with_parents(before, patch)
     after = patched_document(before, patch)
-    return None if after in (None, before) else _diff_of_target(target, before, after, wording)
+    return None if after in (None, before) else _diff_of_target(target, before, after, scope)
 
 
-def _diff_of_target(target: ObjectIdentity, before: Any, after: Any, wording: Wording) -> Diff:
+def _diff_of_target(target: ObjectIdentity, before: Any, after: Any, scope: FixScope) -> Diff:
     name = ObjectName(target.kind, target.namespace, target.name)
-    return object_diff(_describe_target(target, wording), ObjectChange(name, before, after))
+    return object_diff(_describe_target(target, scope), ObjectChange(name, before, after))
 
 
-def _scaling_diff(step: Step, wording: Wording) -> Diff | None:
+def _scaling_diff(step: Step, scope: FixScope) -> Diff | None:
     """Return the diff of a step that changes replicas and has no command; otherwise None.
 
     Such a step has no command because the tool that deploys the workload would revert it.
@@ -188,24 +189,24 @@ def _scaling_diff(step: Step, wording: Wording) -> Diff | None:
     replicas = step.edit.scales_to if step.edit else None
     if target is None or replicas is None or step.command or step.owner or step.scaled_by:
         return None
-    item = find_object(target, wording.cluster.snapshot)
+    item = find_object(target, scope.cluster.snapshot)
     if not isinstance(item, Scalable):
         return None
     before = as_document(item)
     after = as_document(item.with_replicas(replicas))
-    return _diff_of_target(target, before, after, wording)
+    return _diff_of_target(target, before, after, scope)
 
 
-def _operator_field_diff(step: Step, wording: Wording) -> Diff | None:
+def _operator_field_diff(step: Step, scope: FixScope) -> Diff | None:
     """Return the diff of a step that sets a custom resource's field without a command, or None."""
     edit = step.edit
     if step.command or not isinstance(edit, SetOperatorField):
         return None
     target = edit.target
-    snapshot = wording.cluster.snapshot
+    snapshot = scope.cluster.snapshot
     resource = snapshot.custom_resource(edit.group, target.kind, target.namespace, target.name)
     before = resource.value(edit.path) if resource is not None else None
-    return field_diff(_describe_target(target, wording), f"spec.{edit.path}", before, edit.value)
+    return field_diff(_describe_target(target, scope), f"spec.{edit.path}", before, edit.value)
 
 
 def _with_parents(document: Any, patch: Sequence[Operation]) -> Any:

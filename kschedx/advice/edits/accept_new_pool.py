@@ -6,7 +6,7 @@ So a fix that creates a pool also has this edit, which lets the pod select the n
 
 from typing import ClassVar
 
-from kschedx.advice.edits.edit import PodEdit, Wording
+from kschedx.advice.edits.edit import FixScope, PodEdit
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Affinity, NodeAffinity, Pod
@@ -30,8 +30,8 @@ class AcceptNewPool(PodEdit):
     def message(self) -> str:
         return f"accept the nodes with {self.key}={self.name}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"let {wording.workload} also select the nodes with {self.key}={self.name}"
+    def describe(self, scope: FixScope) -> str:
+        return f"let {scope.workload} also select the nodes with {self.key}={self.name}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         selector = dict(pod.spec.node_selector)

@@ -3,7 +3,7 @@
 New nodes are modelled as copies of an existing node, with a few differences, such as another zone
 or more memory. `AddNode` puts such copies into the cluster for a simulation. It also words the fix
 as people would order it, such as "add 2 nodes to pool general" or "add a Windows node pool". The
-parameter `wording` holds the pending pod, the cluster, and the cluster's pools of nodes.
+parameter `scope` holds the pending pod, the cluster, and the cluster's pools of nodes.
 
 A pool `is_labelled` if a label or an autoscaler names it, and not kschedx. Its `maximum` is that of
 Cluster Autoscaler, or None if none is known. An empty zone means that any zone will do.
@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, Wording
+from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, FixScope
 from kschedx.advice.edits.node_words import (
     ROUND_AMOUNTS,
     describe_least_size,
@@ -252,47 +252,47 @@ class AddNode(Edit):
         pace = ", one at a time" if self.count_at_once else ""
         return f"add {nodes} like {self.copied_node}{size}{but_clause}{pace}"
 
-    def added_nodes(self, wording: Wording) -> AddedNodes:
+    def added_nodes(self, scope: FixScope) -> AddedNodes:
         """Return the count, pool, zone and machine type of the new nodes."""
-        like = wording.cluster.nodes[self.copied_node]
+        like = scope.cluster.nodes[self.copied_node]
         zone = dict(self.labels).get(ZONE, "")
-        if not zone and (self.in_zone or needs_zone(wording.pod, wording.cluster)):
+        if not zone and (self.in_zone or needs_zone(scope.pod, scope.cluster)):
             zone = like.labels.get(ZONE, "")
         if self.needs_new_pool:
             return AddedNodes(self.count, "", zone, "")
-        pool = wording.target_pools.all_pools.by_node[self.copied_node]
+        pool = scope.target_pools.all_pools.by_node[self.copied_node]
         return AddedNodes(self.count, pool.name, zone, machine_type(like.node))
 
-    def added_nodes_by_zone(self, wording: Wording) -> list[AddedNodes]:
+    def added_nodes_by_zone(self, scope: FixScope) -> list[AddedNodes]:
         """Return `added_nodes`, split by zone if the cloud grows all zones of the pool."""
-        added = self.added_nodes(wording)
+        added = self.added_nodes(scope)
         shares = ((zone, count) for zone, count in sorted(self.zone_counts) if count)
         return [replace(added, count=count, zone=zone) for zone, count in shares] or [added]
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         if self.needs_new_pool:
-            return self._describe_new_kind(wording, describe_zone(self.added_nodes(wording).zone))
-        action = self.describe_together((), wording)
+            return self._describe_new_kind(scope, describe_zone(self.added_nodes(scope).zone))
+        action = self.describe_together((), scope)
         return f"{action}, one at a time" if self.count_at_once else action
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
-        additions = [part for edit in (self, *others) for part in edit.added_nodes_by_zone(wording)]
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
+        additions = [part for edit in (self, *others) for part in edit.added_nodes_by_zone(scope)]
         if self.needs_new_pool:
-            return self._describe_in_zones(others, wording)
+            return self._describe_in_zones(others, scope)
         if len({(part.pool, part.machine_type) for part in additions}) > 1:
             return ""
-        action = self._describe_growth(additions, wording)
+        action = self._describe_growth(additions, scope)
         count_by_zone = _count_by_zone(additions)
         if len(self.zone_counts) > 1 and not others:
-            pool_zones = wording.target_pools.all_pools.by_node[self.copied_node].zones
+            pool_zones = scope.target_pools.all_pools.by_node[self.copied_node].zones
             if count_by_zone == dict.fromkeys(pool_zones, additions[0].count):
-                return f"{action}, {additions[0].count} in each zone{self._label_clause(wording)}"
+                return f"{action}, {additions[0].count} in each zone{self._label_clause(scope)}"
         zones = describe_zones(count_by_zone)
         if len(count_by_zone) == 1 or "" in count_by_zone:
-            return f"{action}{zones}{self._label_clause(wording)}"
-        return f"{action}{self._label_clause(wording)}{zones}"
+            return f"{action}{zones}{self._label_clause(scope)}"
+        return f"{action}{self._label_clause(scope)}{zones}"
 
-    def _describe_in_zones(self, others: Sequence[Self], wording: Wording) -> str:
+    def _describe_in_zones(self, others: Sequence[Self], scope: FixScope) -> str:
         """Describe the same new kind of node in several zones; empty if the kinds differ."""
         edits = self, *others
         # With the zone blanked out, the labels of nodes of one kind are equal.
@@ -301,23 +301,23 @@ class AddNode(Edit):
         }
         if len(kinds) > 1:
             return ""
-        zones = sorted({edit.added_nodes(wording).zone for edit in edits} - {""})
+        zones = sorted({edit.added_nodes(scope).zone for edit in edits} - {""})
         together = replace(self, count=sum(edit.count for edit in edits))
         return together._describe_new_kind(
-            wording, f" in {noun_and_names('zone', zones)}" if zones else ""
+            scope, f" in {noun_and_names('zone', zones)}" if zones else ""
         )
 
-    def _describe_growth(self, parts: Sequence[AddedNodes], wording: Wording) -> str:
+    def _describe_growth(self, parts: Sequence[AddedNodes], scope: FixScope) -> str:
         """Return words such as "add 2 nodes to pool general (m6i.2xlarge)"."""
-        like = wording.cluster.nodes[self.copied_node].node
-        target_pools = wording.target_pools
+        like = scope.cluster.nodes[self.copied_node].node
+        target_pools = scope.target_pools
         count = sum(part.count for part in parts)
         pool = target_pools.all_pools.by_node[self.copied_node]
         nodes = format_count(count, "node")
         if pool.maximum is not None:  # Cluster Autoscaler would remove a node that is added by hand
             if any(part.zone not in ("", *pool.zones) for part in parts):
                 return f"give pool {pool.name} another node group, with a minimum of {nodes}"
-            return self._describe_higher_limits(self.growth(parts, wording), pool.name, count)
+            return self._describe_higher_limits(self.growth(parts, scope), pool.name, count)
         # In a large cluster, people think in pools. In a small one, a node's name says more.
         if target_pools.prefers_pool_names and len(pool.nodes) > 1:
             if pool.is_labelled or len(target_pools.all_pools.items) > 1:
@@ -331,12 +331,12 @@ class AddNode(Edit):
             f"{self.copied_node} ({machine_size(like)}){to_pool}"
         )
 
-    def growth(self, parts: Sequence[AddedNodes], wording: Wording) -> PoolResize:
+    def growth(self, parts: Sequence[AddedNodes], scope: FixScope) -> PoolResize:
         """Return the settings with which the copied node's pool gets all these nodes."""
         return PoolResize.of(
-            wording.target_pools.all_pools.by_node[self.copied_node],
+            scope.target_pools.all_pools.by_node[self.copied_node],
             _count_by_zone(parts),
-            wording.cluster,
+            scope.cluster,
         )
 
     def _describe_higher_limits(self, growth: PoolResize, pool: str, count: int) -> str:
@@ -352,34 +352,34 @@ class AddNode(Edit):
             return f"raise the minimum and the maximum of {name} {to_limit}"
         return f"raise the minimum of {name} from {growth.minimum} {to_limit}"
 
-    def extra_labels(self, wording: Wording) -> dict[str, str]:
+    def extra_labels(self, scope: FixScope) -> dict[str, str]:
         """Return the labels that the nodes need, and that their pool does not give."""
         labels = {key: value for key, value in self.labels if key != ZONE}
-        target_pools = wording.target_pools
+        target_pools = scope.target_pools
         if labels or not target_pools.prefers_pool_names:
             return labels
         # The fix names only the pool, but the pod may select a label that some of its nodes lack.
-        copied = wording.cluster.nodes[self.copied_node].labels
+        copied = scope.cluster.nodes[self.copied_node].labels
         pool = target_pools.all_pools.by_node[self.copied_node]
-        pool_nodes = [wording.cluster.nodes[name] for name in pool.nodes]
+        pool_nodes = [scope.cluster.nodes[name] for name in pool.nodes]
         for key in sorted(target_pools.selectors.keys() & (copied.keys() - {ZONE})):
             if any(node.labels.get(key) != copied[key] for node in pool_nodes):
                 labels[key] = copied[key]
         return labels
 
-    def _label_clause(self, wording: Wording) -> str:
+    def _label_clause(self, scope: FixScope) -> str:
         """Return a clause such as ", with the label a=b"; empty if no extra label is needed."""
         opening = ", but with " if dict(self.labels).keys() - {ZONE} else ", with "
-        labels = sorted(self.extra_labels(wording).items())
+        labels = sorted(self.extra_labels(scope).items())
         phrases = [f"the label {key}={value}" for key, value in labels]
         return f"{opening}{join_all(phrases)}" if phrases else ""
 
-    def _describe_new_kind(self, wording: Wording, zone_clause: str) -> str:
+    def _describe_new_kind(self, scope: FixScope, zone_clause: str) -> str:
         """Describe nodes that no pool has, with all that they need.
 
         `zone_clause` is a phrase such as " in zone a", or empty.
         """
-        like = wording.cluster.nodes[self.copied_node]
+        like = scope.cluster.nodes[self.copied_node]
         labels = dict(self.labels)
         labels.pop(ZONE, None)
         pool_phrase, needs = pop_machine_labels(labels)
@@ -388,12 +388,12 @@ class AddNode(Edit):
         # Only "like n1" implies all else that the copied node has. Other sentences must spell out
         # what the pod relies on.
         if self.untainted:
-            labels = self._required_labels(wording) | labels
+            labels = self._required_labels(scope) | labels
         if pool_phrase or is_resized or self.as_worker or self.untainted:
-            sizes = self._extended_requests(wording, like) | sizes
-            needs += self._describe_claimed_devices(wording)
+            sizes = self._extended_requests(scope, like) | sizes
+            needs += self._describe_claimed_devices(scope)
         if pool_phrase or self.untainted:
-            sizes = self._large_requests(wording, like) | sizes
+            sizes = self._large_requests(scope, like) | sizes
         if sizes:
             needs.append(describe_least_size(sizes))
         needs += [f"the label {key}={value}" for key, value in labels.items()]
@@ -406,7 +406,7 @@ class AddNode(Edit):
         if pool_phrase:
             return f"add a {pool_phrase}{pool_size}{zone_clause}{with_needs}"
         if is_resized and not self.untainted:
-            pools = wording.target_pools
+            pools = scope.target_pools
             old_pool = pools.describe_nodes(pools.all_pools.by_node[self.copied_node].nodes)
             smaller = f"those of {old_pool}" if old_pool else self.copied_node
             return f"add {nodes} larger than {smaller}{zone_clause}{comma_with_needs}"
@@ -422,26 +422,26 @@ class AddNode(Edit):
         )
         return f"add {nodes} like {model}{zone_clause}, but with {join_all(needs)}"
 
-    def _required_labels(self, wording: Wording) -> dict[str, str]:
+    def _required_labels(self, scope: FixScope) -> dict[str, str]:
         """Return the copied labels that the pod's rules name, except those that any node has."""
-        copied = self._new_labels(wording.cluster.nodes[self.copied_node].node)
+        copied = self._new_labels(scope.cluster.nodes[self.copied_node].node)
         unchanged_keys = copied.keys() - dict(self.labels).keys()
         labels = {}
-        for key in required_label_keys(wording.pod, wording.cluster):
+        for key in required_label_keys(scope.pod, scope.cluster):
             if key not in unchanged_keys or topology_word(key) in ("node", "zone"):
                 continue
             if not (key in OS_LABELS and copied[key] == "linux"):
                 labels[key] = copied[key]
         return labels
 
-    def _large_requests(self, wording: Wording, like: NodeView) -> dict[str, int]:
+    def _large_requests(self, scope: FixScope, like: NodeView) -> dict[str, int]:
         """Return the cpu and memory that a new node needs, if a usual node may lack them.
 
         That is so if the pod asks for over half of `like`, or for more than a node it selects has.
         """
-        requests = wording.cluster.view(wording.pod).requests
-        new_node = self.empty_node(wording.cluster)
-        selected = [wording.cluster.nodes[name] for name in wording.target_pools.open_nodes]
+        requests = scope.cluster.view(scope.pod).requests
+        new_node = self.empty_node(scope.cluster)
+        selected = [scope.cluster.nodes[name] for name in scope.target_pools.open_nodes]
         large = {}
         for resource in (CPU, MEMORY):
             if resource not in requests:
@@ -452,38 +452,38 @@ class AddNode(Edit):
                 large[resource] = _round_up(resource, needed)
         return large
 
-    def _extended_requests(self, wording: Wording, like: NodeView) -> dict[str, int]:
+    def _extended_requests(self, scope: FixScope, like: NodeView) -> dict[str, int]:
         """Return the extended resources for which the pod relies on the copied node."""
-        offered = {*like.allocatable, *resources_of_devices(like.name, wording.cluster.snapshot)}
-        requests = sorted(wording.cluster.view(wording.pod).requests.items())
+        offered = {*like.allocatable, *resources_of_devices(like.name, scope.cluster.snapshot)}
+        requests = sorted(scope.cluster.view(scope.pod).requests.items())
         return {
             name: amount for name, amount in requests if amount and "/" in name and name in offered
         }
 
-    def _describe_claimed_devices(self, wording: Wording) -> Iterator[str]:
+    def _describe_claimed_devices(self, scope: FixScope) -> Iterator[str]:
         """Yield a phrase if the pod has ResourceClaims, and the copied node publishes devices."""
-        slices = wording.cluster.snapshot.all(RESOURCE_SLICE.if_loaded).values()
-        if wording.pod.spec.resource_claims and any(
+        slices = scope.cluster.snapshot.all(RESOURCE_SLICE.if_loaded).values()
+        if scope.pod.spec.resource_claims and any(
             s.spec.node_name == self.copied_node for s in slices
         ):
             yield f"devices like those of {self.copied_node}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
-        pool = wording.target_pools.all_pools.by_node[self.copied_node]
-        added = self.added_nodes(wording)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
+        pool = scope.target_pools.all_pools.by_node[self.copied_node]
+        added = self.added_nodes(scope)
         is_fixed_size_pool = pool.is_labelled and pool.maximum is None
-        if is_local(wording.cluster.nodes[self.copied_node].node):
+        if is_local(scope.cluster.nodes[self.copied_node].node):
             yield Row(Label.NOTE, "the cluster's computer must have that much to spare")
         elif added.pool and pool.autoscaler == KARPENTER:
             note = "Karpenter manages that pool: change its NodePool, or add the nodes outside it"
             yield Row(Label.NOTE, note)
         elif added.pool and is_fixed_size_pool and added.zone not in ("", *pool.zones):
             note = "the pool has no node there yet, so it may need another subnet or node group"
-            if had_node_in_zone_of_volume(self, wording):
+            if had_node_in_zone_of_volume(self, scope):
                 note = "the pool has no node there now, but the pod's volume was made on one"
             yield Row(Label.NOTE, note)
-        elif added.zone and len(self.zone_counts) > 1 and had_node_in_zone_of_volume(self, wording):
+        elif added.zone and len(self.zone_counts) > 1 and had_node_in_zone_of_volume(self, scope):
             note = f"the pod's volume is in zone {added.zone}, but the command grows all zones"
             yield Row(Label.NOTE, note)
         if self.larger_resources and (instance_type := dict(self.labels).get(INSTANCE_TYPE)):
@@ -577,17 +577,17 @@ def _count_by_zone(parts: Sequence[AddedNodes]) -> Counter[str]:
     return Counter(part.zone for part in parts for _ in range(part.count))
 
 
-def had_node_in_zone_of_volume(edit: AddNode, wording: Wording) -> bool:
+def had_node_in_zone_of_volume(edit: AddNode, scope: FixScope) -> bool:
     """Return whether the pod's volume shows that its pool has had a node in the edit's zone.
 
     A pod that selects only that pool got its volume where a node of that pool was.
     """
-    pools = wording.target_pools
+    pools = scope.target_pools
     pool = pools.all_pools.by_node[edit.copied_node]
     selected_pools = pools.all_pools.containing(pools.access.selected)
     selects_pool = bool(pools.selectors) and selected_pools == [pool]
-    volumes = [volume for _, volume in bound_volumes(wording.pod, wording.cluster.snapshot)]
-    labels = edit.empty_node(wording.cluster).labels
+    volumes = [volume for _, volume in bound_volumes(scope.pod, scope.cluster.snapshot)]
+    labels = edit.empty_node(scope.cluster).labels
     affinities = filter(None, map(volume_node_affinity, volumes))
     return selects_pool and any(
         satisfies_volume_affinity(affinity, labels) for affinity in affinities

@@ -9,7 +9,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 
 from typing import ClassVar, Self
 
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.edits.placement import POD_ANTI_AFFINITY, AffinityEdit
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -48,8 +48,8 @@ class PreferAntiAffinity(AffinityEdit):
     def message(self) -> str:
         return f"make the anti-affinity by {self.topology_key} preferred instead of required"
 
-    def describe(self, wording: Wording) -> str:
-        return f"make the anti-affinity of {wording.workload} preferred"
+    def describe(self, scope: FixScope) -> str:
+        return f"make the anti-affinity of {scope.workload} preferred"
 
     @property
     def drawback(self) -> str:

@@ -12,7 +12,7 @@ from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.cloud_pools import CloudPool
-from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, Step, Wording
+from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, FixScope, Step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_all, join_names
@@ -112,8 +112,8 @@ class RaiseNodePoolLimit(NodePoolEdit):
     def change(self) -> str:
         return f"raise {join_names([f'limits.{name} to {value}' for name, value in self.limits])}"
 
-    def describe(self, wording: Wording) -> str:
-        old_limits = wording.cluster.snapshot.all(NodePool)[self.node_pool].spec.limits
+    def describe(self, scope: FixScope) -> str:
+        old_limits = scope.cluster.snapshot.all(NodePool)[self.node_pool].spec.limits
         (resource, new_limit), *other_limits = self.limits
         text = (
             f"raise limits.{resource} of NodePool {self.node_pool} "
@@ -213,7 +213,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
     def message(self) -> str:
         return f"{self.change} in node group {self.group}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         noun = "pool" if self.is_pool else "node group"
         maximum = self._new_maximum_in_words
         return f"raise the maximum of {noun} {self.group} from {self.before} to {maximum}"
@@ -226,9 +226,9 @@ class RaiseGroupMaximum(NodeGroupEdit):
             return None  # gcloud would give the pool's other zones that maximum too
         return pool
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
-        pool = self._cloud_pool(wording.cluster)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
+        pool = self._cloud_pool(scope.cluster)
         sizes = {total_target_size([part]) for part in self.parts}
         # If all zones have the same size, the status does not show whether GKE's limit is for
         # each zone or for all of them together.

@@ -10,7 +10,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 from collections.abc import Iterator
 from typing import ClassVar, cast
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, Wording, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step, WorkloadT
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -48,8 +48,8 @@ class SetScalerLimits(Edit):
             f"to {self.minimum} and {self.maximum} replicas"
         )
 
-    def describe(self, wording: Wording) -> str:
-        target, fields = self._target_and_fields(wording.cluster)
+    def describe(self, scope: FixScope) -> str:
+        target, fields = self._target_and_fields(scope.cluster)
         settings = [f"{path.rpartition('.')[2]} {value}" for path, value in fields.items()]
         return f"set {join_all(settings)} in {target.kind} {target.name}"
 
@@ -114,17 +114,17 @@ class KeepReplicas(Edit):
     def rewrites_change(self) -> bool:
         return self.manifest_replicas is not None or not self.is_autoscaled
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         added = () if self.is_autoscaled else (f"+ replicas: {self.replicas}",)
         removed = (
             () if self.manifest_replicas is None else (f"- replicas: {self.manifest_replicas}",)
         )
         if removed or added:
             yield Diff(str(self.owner), "spec", (*removed, *added)).row
-        if (owners := self._field_owners_if_reset(wording.cluster)) is None:
+        if (owners := self._field_owners_if_reset(scope.cluster)) is None:
             return
         hand_over = "first let another field manager own replicas, or the apply resets them to 1"
-        if self._has_last_applied(owners, wording.cluster):
+        if self._has_last_applied(owners, scope.cluster):
             note = "without the command, the apply resets the replicas to 1"
         elif owners.server_side:
             note = hand_over

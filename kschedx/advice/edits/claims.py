@@ -15,9 +15,9 @@ from kschedx.advice.edits.edit import (
     CLAIM_TEMPLATES,
     Cost,
     Edit,
+    FixScope,
     KeyedEdit,
     Step,
-    Wording,
     WorkloadT,
 )
 from kschedx.advice.kubectl.recreation import (
@@ -110,10 +110,10 @@ class MovePodsWithoutClaims(DeletePods):
         claims = f"{inflect(len(self.claims), 'claim', 'claims')} {' and '.join(self.claims)}"
         return f"move {' and '.join(self.pods)} by deleting it with {claims}"
 
-    def warning(self, wording: Wording, harm: str) -> str:
-        claims = f"{inflect(len(self.claims), 'claim', 'claims')} {wording.names(self.claims)}"
+    def warning(self, scope: FixScope, veto: str) -> str:
+        claims = f"{inflect(len(self.claims), 'claim', 'claims')} {scope.names(self.claims)}"
         loss = "the data would be lost" if self.deleted_volumes else "the new volume would be empty"
-        return f"Do not delete {claims} to move {wording.names(self.pods)}: {loss}."
+        return f"Do not delete {claims} to move {scope.names(self.pods)}: {loss}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return DeletePods.apply_to_cluster(self, with_empty_claims(self.claims, cluster))
@@ -235,25 +235,25 @@ class RecreateClaim(Edit):
     def message(self) -> str:
         return f"recreate claim {self.claim}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         class_phrase = f"StorageClass {self.storage_class}"
-        if late_binding_version(self.storage_class, wording.cluster):
+        if late_binding_version(self.storage_class, scope.cluster):
             class_phrase = f"a copy of {class_phrase} that has WaitForFirstConsumer"
-        return f"recreate claim {wording.name(self.claim)} with {class_phrase}"
+        return f"recreate claim {scope.name(self.claim)} with {class_phrase}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         proof = "its volume is newer than the pod, which has never had a node"
         yield Row(Label.NOTE, proof, is_detail=True)
-        if is_claim_named_after(self.claim, wording.pod):
+        if is_claim_named_after(self.claim, scope.pod):
             yield Row(
                 Label.HARM, "gives up its volume, which is empty unless you copied data to it"
             )
         else:
             yield Row(Label.HARM, "gives up its volume: make sure that no other pod wrote to it")
 
-    def warning(self, wording: Wording, harm: str) -> str:
+    def warning(self, scope: FixScope, veto: str) -> str:
         loss = "its data would be lost" if self.deletes_volume else "its new volume would be empty"
-        return f"Do not delete claim {wording.name(self.claim)}: {loss}."
+        return f"Do not delete claim {scope.name(self.claim)}: {loss}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
@@ -329,8 +329,8 @@ class CorrectSelector(LabelVolume):
     def message(self) -> str:
         return f"recreate claim {self.claim}, selecting {self.labels[0]}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"recreate claim {wording.name(self.claim)} with the selector {self.labels[0]}"
+    def describe(self, scope: FixScope) -> str:
+        return f"recreate claim {scope.name(self.claim)} with the selector {self.labels[0]}"
 
     @property
     def proviso(self) -> str:
@@ -440,10 +440,10 @@ class ProvideClaim(KeyedEdit):
                 return apply_patch(workload, _class_patch(workload, index, self.storage_class))
         return workload
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
         if not self.volume:
-            yield from provisioning_rows(self.storage_class, wording.cluster)
+            yield from provisioning_rows(self.storage_class, scope.cluster)
         if self.former_class is None:
             yield Row(Label.NOTE, "replace SIZE with what the app needs, such as 10Gi")
 

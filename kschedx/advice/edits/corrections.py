@@ -11,7 +11,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 from collections.abc import Iterator
 from typing import Any, ClassVar, Self
 
-from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, PodEdit, Step, Wording
+from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, FixScope, PodEdit, Step
 from kschedx.advice.kubectl.diffs import Diff, field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -49,7 +49,7 @@ class CorrectNodeLabel(MeantLabel, PodEdit):
             return f"select nodes by the label {self.new_key} instead of {self.key}"
         return f"select nodes with {self.new_key}={self.new_value}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return self.message if self.new_value is None else f"{self.message} instead"
 
 
@@ -80,8 +80,8 @@ class CorrectValue(MeantValue, PodEdit):
     def message(self) -> str:
         return f"change the {self.noun} {self.wrong} to {self.right}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"{self.message} in {wording.workload}"
+    def describe(self, scope: FixScope) -> str:
+        return f"{self.message} in {scope.workload}"
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         dotted_path = path[1:].replace("/", ".")  # `path` is a JSON pointer
@@ -104,8 +104,8 @@ class UseDefaultScheduler(CorrectValue):
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     proviso: ClassVar[str] = "if that scheduler will do"
 
-    def describe(self, wording: Wording) -> str:
-        return f"change the schedulerName of {wording.workload} from {self.wrong} to {self.right}"
+    def describe(self, scope: FixScope) -> str:
+        return f"change the schedulerName of {scope.workload} from {self.wrong} to {self.right}"
 
 
 class LookInNamespace(PodEdit):
@@ -121,7 +121,7 @@ class LookInNamespace(PodEdit):
     def message(self) -> str:
         return f"add namespace {self.namespace} to the pod affinity"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return f"let the pod affinity look in namespace {self.namespace}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
@@ -151,7 +151,7 @@ class CorrectStorageClass(Edit):
     def message(self) -> str:
         return f"recreate StorageClass {self.name} with the {self.noun} {self.right}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.NOTE, "existing volumes stay as they are")
 
     def _patch(self, cluster: ClusterView) -> list[Operation]:
@@ -222,7 +222,7 @@ class CorrectVolumeNode(Edit):
             f"with {self.intended} in the node affinity"
         )
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield volume_affinity_diff(self.volume, self.wrong, self.right).row
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:

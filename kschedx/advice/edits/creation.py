@@ -10,7 +10,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 from typing import Any, ClassVar, Final
 
 from kschedx.advice.edits.corrections import CorrectValue
-from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, PodEdit, Step, WorkloadT
 from kschedx.advice.edits.manual import waiting_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -74,8 +74,8 @@ class CorrectServiceAccount(UnreadFieldEdit):
     def message(self) -> str:
         return self.correction.message
 
-    def describe(self, wording: Wording) -> str:
-        return self.correction.describe(wording)
+    def describe(self, scope: FixScope) -> str:
+        return self.correction.describe(scope)
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         return with_annotation(
@@ -158,10 +158,10 @@ class SetResources(PodEdit):
         amounts = join_few_names([f"{amount} in container {name}" for name, amount in self.amounts])
         return f"set {self.side}.{self.resource} to {amounts}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return self.message
 
-    def describe_together(self, others: Any, wording: Wording) -> str:
+    def describe_together(self, others: Any, scope: FixScope) -> str:
         amounts_by_field: dict[str, set[str]] = {}
         for edit in (self, *others):
             amounts = amounts_by_field.setdefault(f"{edit.side}.{edit.resource}", set())
@@ -171,13 +171,13 @@ class SetResources(PodEdit):
             f"{field} to {min(values)}" if len(values) == 1 else field
             for field, values in amounts_by_field.items()
         ]
-        return f"set {join_names(fields)} in {wording.workload}"
+        return f"set {join_names(fields)} in {scope.workload}"
 
     @property
     def proviso(self) -> str:
         return "if the app can do with that" if self.side == "limits" else ""
 
-    def proviso_in_note(self, wording: Wording) -> str:
+    def proviso_in_note(self, scope: FixScope) -> str:
         return "if the app can do with that limit" if self.proviso else ""
 
     def apply_to_pod(self, pod: Pod) -> Pod:

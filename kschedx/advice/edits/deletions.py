@@ -9,7 +9,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 
 from typing import ClassVar
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, Wording
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, noun_and_names
@@ -45,13 +45,13 @@ class DeletePods(Edit):
         pods = (view.pod for view in map(cluster.find, self.pods) if view is not None)
         return any(pod.metadata.controller and not pod.terminating for pod in pods)
 
-    def warning(self, wording: Wording, harm: str) -> str:
-        if self.any_is_recreated(wording.cluster):
-            return f"Do not delete {wording.pods(self.pods)}: {harm}."
+    def warning(self, scope: FixScope, veto: str) -> str:
+        if self.any_is_recreated(scope.cluster):
+            return f"Do not delete {scope.pods(self.pods)}: {veto}."
         they_have = inflect(len(self.pods), "it has", "they have")
-        pods = noun_and_names("pod", [*map(wording.name, self.pods)])
-        if self._has_similar_bare_pods(wording.cluster):
-            pods = f"pods such as {wording.name(self.pods[0])}"
+        pods = noun_and_names("pod", [*map(scope.name, self.pods)])
+        if self._has_similar_bare_pods(scope.cluster):
+            pods = f"pods such as {scope.name(self.pods[0])}"
             they_have = "they have"
         return f"Do not delete {pods}: {they_have} no controller and would not come back."
 
@@ -85,8 +85,8 @@ class DeleteBarePod(DeletePods):
     def drawback(self) -> str:
         return "nothing recreates a pod without a controller"
 
-    def describe(self, wording: Wording) -> str:
-        return f"delete pod {wording.names(self.pods)}"
+    def describe(self, scope: FixScope) -> str:
+        return f"delete pod {scope.names(self.pods)}"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = delete_command(self.pods)
@@ -112,9 +112,9 @@ class EndDeletion(DeletePods):
         are = inflect(len(self.pods), "is", "are")
         return f"{' and '.join(actions)} on {self.node}, which {are} terminating already"
 
-    def warning(self, wording: Wording, harm: str) -> str:
+    def warning(self, scope: FixScope, veto: str) -> str:
         verb = "remove the finalizers of" if any(self.finalizers) else "force-delete"
-        return f"Do not {verb} {wording.pods(self.pods)}: {harm}."
+        return f"Do not {verb} {scope.pods(self.pods)}: {veto}."
 
 
 class RecreatePods(Edit):
@@ -131,10 +131,10 @@ class RecreatePods(Edit):
     def message(self) -> str:
         return f"delete {' and '.join(self.pods)}, to be recreated by the controller"
 
-    def describe(self, wording: Wording) -> str:
-        pods = noun_and_names("pod", [*map(wording.name, self.pods)])
+    def describe(self, scope: FixScope) -> str:
+        pods = noun_and_names("pod", [*map(scope.name, self.pods)])
         they_are = inflect(len(self.pods), "it is", "they are")
-        when = " once the change is applied" if wording.new else ""
+        when = " once the change is applied" if scope.is_new_pod else ""
         return f"delete {pods}{when}, so that {they_are} recreated"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:

@@ -15,9 +15,9 @@ from kschedx.advice.edits.edit import (
     Cost,
     CountEdit,
     Edit,
+    FixScope,
     KeyedEdit,
     Step,
-    Wording,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -211,8 +211,8 @@ class DeleteDeviceClaim(KeyedEdit):
     def message_in(self, namespace: str) -> str:
         return f"delete claim {relative_name(self.claim, namespace)}, which no pod uses"
 
-    def warning(self, wording: Wording, harm: str) -> str:
-        return f"Do not delete claim {wording.name(self.claim)}: {harm}."
+    def warning(self, scope: FixScope, veto: str) -> str:
+        return f"Do not delete claim {scope.name(self.claim)}: {veto}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(ResourceClaim, [self.claim])
@@ -309,7 +309,7 @@ class ServeResource(DeviceClassEdit):
     def message(self) -> str:
         return f"set extendedResourceName {self.resource} in DeviceClass {self.device_class}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return (
             f"let DeviceClass {self.device_class} serve requests for {self.resource}, "
             "with extendedResourceName"

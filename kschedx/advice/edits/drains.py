@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, Wording, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step, WorkloadT
 from kschedx.advice.edits.workloads import WorkloadEdit
 from kschedx.advice.kubectl.diffs import object_with_path
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -76,10 +76,10 @@ class AddDrainOptions(Edit):
     def message(self) -> str:
         return f"add {join_names(self.added)}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return f"add {join_names(self.added)} to the drain command"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         if self.pods_losing_data:
             yield Row(Label.ASK, "whoever needs that data")
         if DISABLE_EVICTION in self.added:
@@ -107,7 +107,7 @@ class RestartElsewhere(BeforeDrain):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
     cost: ClassVar[Cost] = Cost.REPAIRED
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
@@ -121,10 +121,10 @@ class RestartElsewhere(BeforeDrain):
         are = inflect(len(self.nodes), "is", "are")
         return f"restart Deployment {self.workload} while {join_names(self.nodes)} {are} cordoned"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
-        names = [wording.name(edit.workload) for edit in (self, *others)]
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
+        names = [scope.name(edit.workload) for edit in (self, *others)]
         deployments = f"{inflect(len(names), 'Deployment', 'Deployments')} {join_few_names(names)}"
-        if nodes := not_cordoned(self.nodes, wording.cluster):
+        if nodes := not_cordoned(self.nodes, scope.cluster):
             return f"restart {deployments} after you cordon {join_few_names(nodes)}"
         return f"restart {deployments}, whose new pods then start on other nodes"
 
@@ -158,17 +158,17 @@ class AddReplicaForDrain(BeforeDrain):
             "until it is over"
         )
 
-    def describe(self, wording: Wording) -> str:
-        name = f"{self.kind} {wording.name(self.workload)}"
+    def describe(self, scope: FixScope) -> str:
+        name = f"{self.kind} {scope.name(self.workload)}"
         return f"scale {name} from {self.before} to {self.replicas} replicas for now"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
-        names = join_few_names([wording.name(edit.workload) for edit in (self, *others)])
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
+        names = join_few_names([scope.name(edit.workload) for edit in (self, *others)])
         return f"add a replica to {names} for now"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
-        yield from _cordon_note(not_cordoned(self.nodes, wording.cluster))
+        yield from _cordon_note(not_cordoned(self.nodes, scope.cluster))
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         if Owner.of(workload) != self.owner:
@@ -222,12 +222,12 @@ class BudgetEdit(Edit):
     def approver(self) -> str:
         return f"the owner of PodDisruptionBudget {self.budget}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.ASK, "the budget's owner", is_detail=True)
 
-    def name_with(self, others: Sequence[BudgetEdit], wording: Wording) -> str:
+    def name_with(self, others: Sequence[BudgetEdit], scope: FixScope) -> str:
         """Return a phrase that names this edit's budget, and those of the `others`."""
-        names = [wording.name(edit.budget) for edit in (self, *others)]
+        names = [scope.name(edit.budget) for edit in (self, *others)]
         return noun_and_names("PodDisruptionBudget", names)
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
@@ -255,8 +255,8 @@ class AllowOneEviction(BudgetEdit):
     def message(self) -> str:
         return f"set maxUnavailable: 1 in PodDisruptionBudget {self.budget}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
-        return f"set maxUnavailable 1 in {self.name_with(others, wording)}"
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
+        return f"set maxUnavailable 1 in {self.name_with(others, scope)}"
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         return replace(budget, spec=replace(budget.spec, min_available=None, max_unavailable=1))
@@ -321,14 +321,14 @@ class SetOperatorField(Edit):
     def message(self) -> str:
         return f"set {self.setting} in {self.resource}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         if any(other.setting != self.setting for other in others):
             return ""
         resources = join_few_names([edit.resource for edit in (self, *others)])
         return f"set {self.setting} in {resources}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
         if not self._is_compared:
             yield Row(Label.UNSURE, NOT_COMPARED, is_detail=True)
 
@@ -354,9 +354,9 @@ class AddInstance(SetOperatorField):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
     cost: ClassVar[Cost] = Cost.POD_CHANGED
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.NOTE, "the new instance must copy the data first, which takes extra time")
-        yield from _cordon_note(not_cordoned(self.nodes, wording.cluster))
+        yield from _cordon_note(not_cordoned(self.nodes, scope.cluster))
 
 
 class OneNodeAtATime(Edit):

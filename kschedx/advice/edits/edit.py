@@ -3,7 +3,7 @@
 A fix consists of one or more edits, such as "uncordon n1". Each edit can do three things:
 
 - `apply` makes it on a copy of the cluster, so that the fix can be simulated.
-- `describe` and `rows` put it in words, given a `Wording`. A row is a labelled line of the answer.
+- `describe` and `rows` put it in words, given a `FixScope`. A row is a labelled line of the answer.
 - `step` returns a `Step`, which has the patch and the command with which the user makes it.
 """
 
@@ -46,17 +46,17 @@ from kschedx.rows.naming import Naming
 from kschedx.rows.row import Label, Row
 
 
-class Wording(Naming, dict=True):
-    """The context for describing a fix: its pod and cluster, and the namespace that names omit."""
+class FixScope(Naming, dict=True):
+    """What a fix is about: its pod and cluster, and the namespace that names omit."""
 
     pod: Pod
     source: OperatorResource | str = ""
     """What defines the pod's spec, such as "Deployment web"; empty if an operator has made it."""
-    new: bool = False
+    is_new_pod: bool = False
     """Whether the pod is yet to be made from a new template, so that nothing needs a restart."""
-    several_sets: bool = False
+    changes_several_sets: bool = False
     """Whether the fix also changes other groups of an operator's pods than that of `pod`."""
-    planned: bool = False
+    corrects_planned_change: bool = False
     """Whether the fix corrects a planned change, which the custom resource does not have yet."""
     unit: Callable[[str], Unit] | None = None
     """Gives the unit in which the rest of the answer shows a resource, by the resource's name."""
@@ -285,14 +285,14 @@ class Edit(Record):
         """The edit as a short instruction, without a full stop."""
         raise NotImplementedError
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         """Return the edit as one short clause that begins with a verb.
 
         It has no capital and no full stop, so that it can be joined with others.
         """
-        return self.describe_together((), wording) or self.message
+        return self.describe_together((), scope) or self.message
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         """Return one instruction for this edit and others of its kind; empty if each needs one."""
         return ""
 
@@ -310,27 +310,27 @@ class Edit(Record):
         """Yield what the edit gives up for this pod: by default, `drawback` and `lost_data`."""
         return filter(None, [self.drawback, *self.lost_data(pod)])
 
-    def open_proviso(self, wording: Wording) -> str:
+    def open_proviso(self, scope: FixScope) -> str:
         """Return `proviso`, or "" if the fix's pod shows that the proviso is met."""
         return self.proviso
 
-    def proviso_in_note(self, wording: Wording) -> str:
+    def proviso_in_note(self, scope: FixScope) -> str:
         """Return `open_proviso` in words that are clear without the edit's clause before them."""
-        return self.open_proviso(wording)
+        return self.open_proviso(scope)
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
         """Yield a clause on the data that the pod no longer has after the edit."""
         return iter(())
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         """Yield the edit's Harm, Ask and Note rows. What the simulation shows is not among them."""
-        yield from (Row(Label.HARM, text) for text in self.drawbacks(wording.pod))
+        yield from (Row(Label.HARM, text) for text in self.drawbacks(scope.pod))
         if self.approver:
             text = ", ".join(filter(None, (self.approver, self.question)))
             yield Row(Label.ASK, text, is_detail=self.is_approver_obvious)
 
-    def warning(self, wording: Wording, harm: str) -> str:
-        """Return a sentence of the form "Do not ...: `harm`.".
+    def warning(self, scope: FixScope, veto: str) -> str:
+        """Return a sentence of the form "Do not ...: `veto`.".
 
         Only destructive edits that users are likely to try have a warning. The others return "".
         """
@@ -417,8 +417,8 @@ class KeyedEdit(Edit):
     def message(self) -> str:
         return self.message_in(namespace="")  # no namespace is omitted
 
-    def describe(self, wording: Wording) -> str:
-        return self.message_in(wording.namespace)
+    def describe(self, scope: FixScope) -> str:
+        return self.message_in(scope.namespace)
 
 
 _MOST_COUNTS: Final = 5000

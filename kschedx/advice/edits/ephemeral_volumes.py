@@ -7,7 +7,7 @@ again from the pod's spec. So the class is changed where the pod comes from.
 from typing import ClassVar
 
 from kschedx.advice.edits.claims import ProvideClaim
-from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Wording
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, PodEdit
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.model.api.pod import EphemeralVolume, Pod, Volume
@@ -34,8 +34,8 @@ class SetEphemeralClass(PodEdit):
     def message(self) -> str:
         return f"set StorageClass {self.new_claim.storage_class} on ephemeral volume {self.volume}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"{self.message} of {wording.workload}"
+    def describe(self, scope: FixScope) -> str:
+        return f"{self.message} of {scope.workload}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(volumes=tuple(map(self._with_class, pod.spec.volumes)))

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Self
 
-from kschedx.advice.edits.edit import Cost, PodEdit, Step, Wording
+from kschedx.advice.edits.edit import Cost, FixScope, PodEdit, Step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, noun_and_names
@@ -37,9 +37,9 @@ class DropHostPort(PodEdit):
     def message(self) -> str:
         return f"remove host port {self.port}/{self.protocol}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         ports = noun_and_names("host port", [str(edit.port) for edit in (self, *others)])
-        return f"remove the {ports} from {wording.workload}"
+        return f"remove the {ports} from {scope.workload}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(
@@ -61,16 +61,16 @@ class ChangeHostPort(PodEdit):
     def message(self) -> str:
         return f"change host port {self.port}/{self.protocol} to {self.new_port}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"change the host port of {wording.workload} from {self.port} to {self.new_port}"
+    def describe(self, scope: FixScope) -> str:
+        return f"change the host port of {scope.workload} from {self.port} to {self.new_port}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         numbers = join_few_names([str(edit.new_port) for edit in (self, *others)])
-        return f"give {wording.workload} other host ports, such as {numbers}"
+        return f"give {scope.workload} other host ports, such as {numbers}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
-        if wording.pod.spec.host_network:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
+        if scope.pod.spec.host_network:
             yield Row(Label.NOTE, "with hostNetwork, also set the port in its program and probes")
 
     def apply_to_pod(self, pod: Pod) -> Pod:
@@ -104,8 +104,8 @@ class LeaveHostNetwork(PodEdit):
     drawback: ClassVar[str] = "it no longer sees or serves the node's network"
     message: ClassVar[str] = "set hostNetwork: false and remove every host port"
 
-    def describe(self, wording: Wording) -> str:
-        return f"turn off hostNetwork in {wording.workload} and remove its host ports"
+    def describe(self, scope: FixScope) -> str:
+        return f"turn off hostNetwork in {scope.workload} and remove its host ports"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         # With hostNetwork, the API server has set a host port for every port of the pod.

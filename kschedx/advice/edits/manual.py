@@ -1,8 +1,7 @@
 """Advice that cannot be simulated, such as installing a driver or reading a log.
 
 Most edits of a fix are tested on a copy of the cluster. A `ManualStep` is an edit that only has
-words and perhaps a command, and the answer marks its result as "not simulated". Despite its name,
-it is not a `Step`: that is the instruction which any edit, also this one, gives to the user.
+words and perhaps a command, and the answer marks its result as "not simulated".
 """
 
 from typing import ClassVar, Final, Self

@@ -10,7 +10,7 @@ import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.edits.edit import Cost, Edit, Edits, KeyedEdit, Step, Wording
+from kschedx.advice.edits.edit import Cost, Edit, Edits, FixScope, KeyedEdit, Step
 from kschedx.advice.edits.move_price import MovePrice, count_ready
 from kschedx.advice.kubectl.admission import pod_refusal
 from kschedx.advice.kubectl.diffs import Diff, field_diff, source_row
@@ -107,14 +107,14 @@ class MovePod(Edit):
     def message(self) -> str:
         return f"move {self.pod} from {self.node} to {self.new_node}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         moves = self, *others
         nodes = join_few_names(list(dict.fromkeys(move.node for move in moves)))
-        workload_count = len(_group_by_workload(moves, wording))
+        workload_count = len(_group_by_workload(moves, scope))
         if workload_count > 1:
             # A count is enough here, because the Harm rows name the workloads.
             return f"move {len(moves)} pods of {workload_count} workloads off {nodes}"
-        return f"move {wording.pods(move.pod for move in moves)} off {nodes}"
+        return f"move {scope.pods(move.pod for move in moves)} off {nodes}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         pod = cluster.snapshot.all(Pod)[self.pod]
@@ -201,46 +201,46 @@ def held_pods(edits: Edits) -> list[str]:
     return [key for edit in edits if isinstance(edit, HoldPods) for key in edit.running]
 
 
-def move_rows(edits: Edits, wording: Wording) -> Iterator[Row]:
+def move_rows(edits: Edits, scope: FixScope) -> Iterator[Row]:
     """Yield rows on what the moves among these edits cost each workload, the worst first."""
     moves = [edit for edit in edits if isinstance(edit, MovePod)]
     worst_first = sorted(moves, key=lambda move: -move.price)
-    for workload, workload_moves in _group_by_workload(worst_first, wording).items():
-        yield from _workload_rows(workload, workload_moves, wording)
-    snapshot = wording.cluster.snapshot
+    for workload, workload_moves in _group_by_workload(worst_first, scope).items():
+        yield from _workload_rows(workload, workload_moves, scope)
+    snapshot = scope.cluster.snapshot
     pods_with_data = [
         move.pod for move in moves if own_empty_dirs(snapshot.all(Pod)[move.pod], snapshot)
     ]
     if pods_with_data:
-        yield Row(Label.HARM, f"loses the emptyDir data of {wording.pods(pods_with_data)}")
+        yield Row(Label.HARM, f"loses the emptyDir data of {scope.pods(pods_with_data)}")
     for move in moves:
         yield Row(
             Label.NOTE,
-            f"{wording.name(move.pod)} is evicted while {move.node} is cordoned, "
+            f"{scope.name(move.pod)} is evicted while {move.node} is cordoned, "
             f"and its replacement fits {move.new_node}",
             is_detail=True,
         )
 
 
-def _group_by_workload(moves: Iterable[MovePod], wording: Wording) -> dict[str, list[MovePod]]:
-    snapshot = wording.cluster.snapshot
+def _group_by_workload(moves: Iterable[MovePod], scope: FixScope) -> dict[str, list[MovePod]]:
+    snapshot = scope.cluster.snapshot
     groups = dict[str, list[MovePod]]()
     for move in moves:
-        name = workload_name(snapshot.all(Pod)[move.pod], snapshot, wording.namespace)
+        name = workload_name(snapshot.all(Pod)[move.pod], snapshot, scope.namespace)
         groups.setdefault(name, []).append(move)
     return groups
 
 
-def _workload_rows(workload: str, moves: Sequence[MovePod], wording: Wording) -> Iterator[Row]:
+def _workload_rows(workload: str, moves: Sequence[MovePod], scope: FixScope) -> Iterator[Row]:
     """Yield rows on what one workload loses through its `moves`, which are sorted worst first.
 
     The pods move one at a time, so the workload lacks at most one Ready pod at any moment.
     """
-    pods = [wording.cluster.snapshot.all(Pod)[move.pod] for move in moves]
+    pods = [scope.cluster.snapshot.all(Pod)[move.pod] for move in moves]
     price = moves[0].price
-    ready = count_ready(pods[0], wording.cluster)
+    ready = count_ready(pods[0], scope.cluster)
     if price is MovePrice.LOST_WORK:
-        seconds = max(work_seconds(pod, wording.cluster) for pod in pods)
+        seconds = max(work_seconds(pod, scope.cluster) for pod in pods)
         work = f"{format_roughly(seconds)} of work" if seconds else "the work so far"
         failed = format_count(len(pods), "failed pod")
         yield Row(Label.HARM, f"{workload} loses {work}, and counts {failed}")
@@ -249,7 +249,7 @@ def _workload_rows(workload: str, moves: Sequence[MovePod], wording: Wording) ->
     elif any(pod.ready for pod in pods):
         yield Dip(workload, before=ready, lowest=ready - 1, has_more=True).row
     elif price is MovePrice.RESTART:
-        yield Row(Label.HARM, f"restarts {wording.pods(pod.key for pod in pods)}")
+        yield Row(Label.HARM, f"restarts {scope.pods(pod.key for pod in pods)}")
 
 
 # Edits that keep other pods out of the way of a rollout.
@@ -285,8 +285,8 @@ class HoldPods(Edit):
         gate = f", or recreate {them} with a scheduling gate" if self.suggests_gate else ""
         return f"suspend {join_names(self.pods)} until {self.until}{gate}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"{join_names(self._actions(wording))} until {self.until}"
+    def describe(self, scope: FixScope) -> str:
+        return f"{join_names(self._actions(scope))} until {self.until}"
 
     def _holds(self, cluster: ClusterView) -> list["_Hold"]:
         """Return one hold for each controller of the pods, and for each pod that has none."""
@@ -294,18 +294,16 @@ class HoldPods(Edit):
         pod_by_owner = {(pod.namespace, pod.metadata.controller or pod.name): pod for pod in pods}
         return [_Hold(pod, self.running, cluster) for pod in pod_by_owner.values()]
 
-    def _actions(self, wording: Wording) -> list[str]:
+    def _actions(self, scope: FixScope) -> list[str]:
         """Return what the user does to hold back the pods, once for each of their workloads."""
-        return list(dict.fromkeys(hold.action(wording) for hold in self._holds(wording.cluster)))
+        return list(dict.fromkeys(hold.action(scope) for hold in self._holds(scope.cluster)))
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        holds = self._holds(wording.cluster)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        holds = self._holds(scope.cluster)
         for hold in holds:
-            yield from hold.harm_rows(wording)
-        yield from dict.fromkeys(
-            row for hold in holds for row in hold.change(wording.namespace).rows
-        )
-        yield Row(Label.ASK, inflect(len(self._actions(wording)), "its owner", "their owners"))
+            yield from hold.harm_rows(scope)
+        yield from dict.fromkeys(row for hold in holds for row in hold.change(scope.namespace).rows)
+        yield Row(Label.ASK, inflect(len(self._actions(scope)), "its owner", "their owners"))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         """Return the step with the commands that hold back the pods.
@@ -394,28 +392,28 @@ class _Hold(Record):
         pods = replicas(self.pod, self.cluster)
         return sum(not pod.spec.node_name or pod.key in self.running for pod in pods)
 
-    def action(self, wording: Wording) -> str:
+    def action(self, scope: FixScope) -> str:
         """Return what the user does, such as "suspend Job backup"."""
         pod = self.pod
         workload = self._workload_or_pod
         if pod.metadata.controller is None:
-            return f"remove pod {wording.name(pod.key)}"
+            return f"remove pod {scope.name(pod.key)}"
         if self._job_name:
-            return f"suspend Job {wording.name(f'{pod.namespace}/{self._job_name}')}"
-        name = workload_name(pod, self.cluster.snapshot, wording.namespace)
+            return f"suspend Job {scope.name(f'{pod.namespace}/{self._job_name}')}"
+        name = workload_name(pod, self.cluster.snapshot, scope.namespace)
         if not isinstance(workload, Scalable):
             return f"scale {name} down by {format_count(self._removed_pod_count, 'pod')}"
         new_replicas = format_count(max(0, workload.replicas - self._removed_pod_count), "replica")
         return f"scale {name} from {workload.replicas} to {new_replicas}"
 
-    def harm_rows(self, wording: Wording) -> Iterator[Row]:
+    def harm_rows(self, scope: FixScope) -> Iterator[Row]:
         """Yield rows on the running pods that the hold stops, and on the work that they lose."""
         if self.pod.metadata.controller is None:
             return
         placed = [pod for pod in replicas(self.pod, self.cluster) if pod.spec.node_name]
         # Suspending a Job deletes all its active pods.
         stopped = [pod for pod in placed if self._job_name or pod.key in self.running]
-        name = workload_name(self.pod, self.cluster.snapshot, wording.namespace)
+        name = workload_name(self.pod, self.cluster.snapshot, scope.namespace)
         if stopped:
             yield Row(Label.HARM, f"stops {format_count(len(stopped), 'running pod')} of {name}")
         if stopped and len(stopped) == len(placed) and not self._job_name:
@@ -512,7 +510,7 @@ class HoldNewPods(KeyedEdit):
     workload: Owner
     """The workload that must not create pods."""
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.ASK, "its owner, not to restart, change or scale it meanwhile")
 
     def message_in(self, namespace: str) -> str:

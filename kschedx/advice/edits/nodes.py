@@ -14,8 +14,8 @@ from kschedx.advice.edits.edit import (
     NODE_OWNER,
     Cost,
     Edit,
+    FixScope,
     Step,
-    Wording,
 )
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import diff_of
@@ -101,12 +101,12 @@ class Uncordon(NodeEdit):
     def message(self) -> str:
         return f"uncordon {self.node}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         return f"uncordon {join_few_names([edit.node for edit in (self, *others)])}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
-        if is_dedicated_control_plane(self.node, wording.cluster):
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
+        if is_dedicated_control_plane(self.node, scope.cluster):
             yield Row(Label.HARM, "lets workloads run on the control plane")
 
     def apply_to_node(self, node: Node) -> Node:
@@ -128,7 +128,7 @@ class RemoveTaint(NodeEdit):
     def message(self) -> str:
         return f"remove taint {self.taint} from {self.node}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         if any(other.node != self.node for other in others):
             return ""
         taints = noun_and_names("taint", [str(edit.taint) for edit in (self, *others)])
@@ -234,7 +234,7 @@ class LabelNode(NodeEdit):
     def message(self) -> str:
         return f"label {self.node} {self.key}={self.value}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         is_one_label = all((other.key, other.value) == (self.key, self.value) for other in others)
         if others and is_one_label:
             nodes = join_names([edit.node for edit in (self, *others)])
@@ -244,7 +244,7 @@ class LabelNode(NodeEdit):
         labels = join_names([f"{edit.key}={edit.value}" for edit in (self, *others)])
         return f"label {self.node} with {labels}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.ASK, f"{self.approver}, whether such pods may run there")
 
     def apply_to_node(self, node: Node) -> Node:
@@ -273,14 +273,14 @@ class RaiseMaxPods(NodeEdit):
     def message(self) -> str:
         return f"raise the kubelet's maxPods on {self.node} from {self.before} to {self.after}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return (
             f"raise maxPods on {self.node} from {self.before} to {self.after}, "
             "and restart the kubelet"
         )
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
         diff = diff_of(
             f"{KUBELET} of {self.node}", {"maxPods": self.before}, {"maxPods": self.after}
         )
@@ -316,7 +316,7 @@ class LabelNodes(Edit):
         values = " or ".join(self._nodes_by_value())
         return f"label {named} {self.key}={values} (copied from {self.source or 'name'})"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         nodes = join_few_names([node for node, _ in self.values])
         source = f"the label {self.source}" if self.source else "its name"
         return f"give {nodes} the label {self.key}, with the value of {source}"

@@ -8,7 +8,7 @@ neighbour's own edits, so that they are applied to it and not to the Pending pod
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Self
 
-from kschedx.advice.edits.edit import Cost, Edit, Edits, Step, Wording, apply_to_workload
+from kschedx.advice.edits.edit import Cost, Edit, Edits, FixScope, Step, apply_to_workload
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -63,17 +63,17 @@ class LowerOtherRequest(Edit):
     def message(self) -> str:
         return f"in {self.owner}, {' and '.join(edit.message for edit in self.neighbour_edits)}"
 
-    def describe(self, wording: Wording) -> str:
-        name = name_owner(self.owner, wording.namespace)
-        pod = self.neighbour_pod(wording.cluster.snapshot)
-        clause = self.request_edit.describe(replace(wording, pod=pod, source=name))
+    def describe(self, scope: FixScope) -> str:
+        name = name_owner(self.owner, scope.namespace)
+        pod = self.neighbour_pod(scope.cluster.snapshot)
+        clause = self.request_edit.describe(replace(scope, pod=pod, source=name))
         if len(pod.spec.containers) > 1 or pod.spec.init_containers:
             # For such a pod, the clause names the container instead of the workload.
             clause += f" in {name}"
         return f"{clause}, with maxSurge 0 and maxUnavailable 1" if self.strategy else clause
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield Row(Label.ASK, f"the owner of {name_owner(self.owner, wording.namespace)}")
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield Row(Label.ASK, f"the owner of {name_owner(self.owner, scope.namespace)}")
 
     def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
         neighbour = template_owner(self.neighbour_pod(snapshot), snapshot)

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.edits.edit import NODE_OWNER, Cost, PodEdit, Wording
+from kschedx.advice.edits.edit import NODE_OWNER, Cost, FixScope, PodEdit
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
@@ -80,32 +80,32 @@ class AddToleration(PodEdit):
     def message(self) -> str:
         return f"tolerate {self.taint}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         if not others and (purpose := self._purpose):
-            return f"let {wording.workload} run on {purpose.kind} nodes, with a toleration"
+            return f"let {scope.workload} run on {purpose.kind} nodes, with a toleration"
         taints = noun_and_names("taint", [str(edit.taint) for edit in (self, *others)])
-        return f"let {wording.workload} tolerate the {taints}"
+        return f"let {scope.workload} tolerate the {taints}"
 
     @property
     def proviso(self) -> str:
         return self._purpose.proviso if self._purpose else ""
 
-    def open_proviso(self, wording: Wording) -> str:
+    def open_proviso(self, scope: FixScope) -> str:
         """Return the proviso, unless the pod evidently belongs on the GPU nodes with this taint.
 
         It does if it needs devices, or if it selects only nodes with the taint.
         """
         if self._purpose is not GPU:
             return self.proviso
-        pod = wording.pod
-        cluster = wording.cluster
+        pod = scope.pod
+        cluster = scope.cluster
         has_choice = accepts_node_without_taint(self.taint.key, pod, cluster)
         return self.proviso if has_choice and not needs_devices(cluster.view(pod)) else ""
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         # Pods that already run there are only worth naming if the taint's purpose is unknown.
-        count = 0 if self._purpose else self._count_pods_on_tainted_nodes(wording)
-        for row in super().rows(wording):
+        count = 0 if self._purpose else self._count_pods_on_tainted_nodes(scope)
+        for row in super().rows(scope):
             # Asking the nodes' owner matters less if the taint's purpose is known, or if other
             # pods of the workload tolerate it already. Only --details then shows the row.
             yield row.as_detail() if self._purpose or count else row
@@ -113,14 +113,14 @@ class AddToleration(PodEdit):
             runs = inflect(count, "runs", "run")
             yield Row(Label.NOTE, f"{count} of its pods already {runs} there with that toleration")
 
-    def _count_pods_on_tainted_nodes(self, wording: Wording) -> int:
+    def _count_pods_on_tainted_nodes(self, scope: FixScope) -> int:
         """Count the workload's Ready pods that tolerate the taint and run on a node with it.
 
         A pod without the toleration does not count: it only got its node before the taint was set.
         """
-        snapshot = wording.cluster.snapshot
-        nodes = wording.cluster.nodes
-        workload = template_owner(wording.pod, snapshot)
+        snapshot = scope.cluster.snapshot
+        nodes = scope.cluster.nodes
+        workload = template_owner(scope.pod, snapshot)
         if not isinstance(workload, Workload):
             return 0
         count = 0
@@ -176,9 +176,9 @@ class DropNodeSelector(PodEdit):
     def message(self) -> str:
         return f"remove {self.key}={self.value} from the nodeSelector"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         labels = join_names([f"{edit.key}={edit.value}" for edit in (self, *others)])
-        return f"remove {labels} from the nodeSelector of {wording.workload}"
+        return f"remove {labels} from the nodeSelector of {scope.workload}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _describe_lost_host_data(pod)
@@ -217,8 +217,8 @@ class DropNodeName(PodEdit):
     def message(self) -> str:
         return f"remove nodeName {self.node}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"remove nodeName from {wording.workload}, so that the scheduler chooses a node"
+    def describe(self, scope: FixScope) -> str:
+        return f"remove nodeName from {scope.workload}, so that the scheduler chooses a node"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(node_name="")
@@ -254,8 +254,8 @@ class DropNodeAffinity(AffinityEdit):
     def message(self) -> str:
         return " ".join(filter(None, ("remove the required node affinity", self.required)))
 
-    def describe(self, wording: Wording) -> str:
-        return f"remove the required node affinity of {wording.workload}"
+    def describe(self, scope: FixScope) -> str:
+        return f"remove the required node affinity of {scope.workload}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _describe_lost_host_data(pod)
@@ -291,8 +291,8 @@ class WidenNodeAffinity(AffinityEdit):
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _describe_lost_host_data(pod)
 
-    def describe(self, wording: Wording) -> str:
-        return f"let the node affinity of {wording.workload} accept {self.key}={self.value} too"
+    def describe(self, scope: FixScope) -> str:
+        return f"let the node affinity of {scope.workload} accept {self.key}={self.value} too"
 
     def loosen(self, affinity: Affinity) -> Affinity:
         return affinity.with_accepted_value(self.key, self.value)
@@ -326,9 +326,9 @@ class DropPodAffinity(AffinityEdit):
             f"so that it may run {where}"
         )
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         kind = "anti-affinity" if self.anti else "affinity"
-        return f"remove the required {kind} to pods with {self.selector} from {wording.workload}"
+        return f"remove the required {kind} to pods with {self.selector} from {scope.workload}"
 
     @property
     def drawback(self) -> str:
@@ -364,7 +364,7 @@ class WidenPodAffinity(AffinityEdit):
             f"{self.topology_key} to {self.wider_key}"
         )
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         wider = topology_word(self.wider_key)
         before = topology_word(self.topology_key)
         return (
@@ -390,8 +390,8 @@ class KeepOnOneNode(PodEdit):
         labels = ",".join(f"{key}={value}" for key, value in self.labels)
         return f"keep all its pods on one node (required pod affinity to {labels})"
 
-    def describe(self, wording: Wording) -> str:
-        return f"keep all pods of {wording.workload} on one node, with a pod affinity"
+    def describe(self, scope: FixScope) -> str:
+        return f"keep all pods of {scope.workload} on one node, with a pod affinity"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         term = PodAffinityTerm(HOSTNAME, LabelSelector(dict(self.labels)))
@@ -414,8 +414,8 @@ class RunBeside(KeepOnOneNode):
     def message(self) -> str:
         return f"run on the same node as {self.other}, with a pod affinity"
 
-    def describe(self, wording: Wording) -> str:
-        return f"let {wording.workload} {self.message}"
+    def describe(self, scope: FixScope) -> str:
+        return f"let {scope.workload} {self.message}"
 
 
 # Edits of topology spread constraints
@@ -462,7 +462,7 @@ class HonorTaints(SpreadEdit):
     def message(self) -> str:
         return f"set nodeTaintsPolicy: Honor in the spread over {self.topology_key}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return "let the spread rule ignore tainted nodes (nodeTaintsPolicy: Honor)"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -481,7 +481,7 @@ class LowerMinDomains(SpreadEdit):
     def message(self) -> str:
         return f"lower minDomains over {self.topology_key} from {self.before} to {self.after}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return f"lower minDomains from {self.before} to {self.after}"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -506,7 +506,7 @@ class CountOwnRevision(SpreadEdit):
         where = "required anti-affinity by" if self.in_anti_affinity else "spread over"
         return f"set matchLabelKeys: [{self.label}] in the {where} {self.topology_key}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         rule = "anti-affinity" if self.in_anti_affinity else "spread rule"
         return f"let the {rule} count only the pods of the same revision (matchLabelKeys)"
 

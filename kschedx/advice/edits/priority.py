@@ -7,7 +7,7 @@ of an existing pod is immutable, so the pod is recreated, from its workload's te
 from collections.abc import Iterator
 from typing import ClassVar
 
-from kschedx.advice.edits.edit import Cost, PodEdit, Step, Wording
+from kschedx.advice.edits.edit import Cost, FixScope, PodEdit, Step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.diagnosis.forecasts.higher_priority import Priority
@@ -38,8 +38,8 @@ class RaisePriority(Priority, PodEdit):
     def message(self) -> str:
         return f"use {self.class_words}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"raise the priority of {wording.workload} with {self.class_words}"
+    def describe(self, scope: FixScope) -> str:
+        return f"raise the priority of {scope.workload} with {self.class_words}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         # A manifest names only the class. The API server fills in `priority` from it.
@@ -67,13 +67,13 @@ class AllowPreemption(RaisePriority):
     def message(self) -> str:
         return f"use {self.class_words} with preemptionPolicy PreemptLowerPriority"
 
-    def describe(self, wording: Wording) -> str:
-        return f"let {wording.workload} preempt, with {self.class_words}"
+    def describe(self, scope: FixScope) -> str:
+        return f"let {scope.workload} preempt, with {self.class_words}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
-        if self.priority < wording.pod.priority:
-            yield Row(Label.NOTE, f"that lowers its priority from {wording.pod.priority}")
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
+        if self.priority < scope.pod.priority:
+            yield Row(Label.NOTE, f"that lowers its priority from {scope.pod.priority}")
         note = "the class must have preemptionPolicy PreemptLowerPriority, which is the default"
         yield Row(Label.NOTE, note, is_detail=True)
 

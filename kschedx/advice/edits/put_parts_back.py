@@ -6,7 +6,7 @@ The rest of the change stays, such as a new image. The parts are the culprits of
 from collections.abc import Sequence
 from typing import Any, ClassVar, Final, Self, cast
 
-from kschedx.advice.edits.edit import PodEdit, Step, Wording, WorkloadT
+from kschedx.advice.edits.edit import FixScope, PodEdit, Step, WorkloadT
 from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
@@ -75,8 +75,8 @@ class PutPartsBack(PodEdit, dict=True):
     def message(self) -> str:
         return ", and ".join(describe_undoing(part, self.change) for part in self.parts)
 
-    def describe(self, wording: Wording) -> str:
-        return f"{self.message}, in {wording.workload}"
+    def describe(self, scope: FixScope) -> str:
+        return f"{self.message}, in {scope.workload}"
 
     @property
     def proviso(self) -> str:

@@ -14,9 +14,9 @@ from kschedx.advice.edits.edit import (
     Cost,
     CountEdit,
     Edit,
+    FixScope,
     KeyedEdit,
     Step,
-    Wording,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -83,7 +83,7 @@ class RaiseQueueAmount(QueueEdit, AmountEdit):
         after = format_exact(self.resource, self.after)
         return f"raise {self.phrase.format(self.queue)}: {self.resource} from {before} to {after}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         amounts = [
             f"{show_amount(edit.resource, edit.after)} {edit.resource}" for edit in (self, *others)
         ]

@@ -13,7 +13,7 @@ from functools import lru_cache
 from itertools import compress
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, PodEdit, Step
 from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -188,30 +188,30 @@ class LowerRequest(LowerAmount, PodEdit):
     def message(self) -> str:
         return f"lower container {self.container}'s {self.resource} request {self.from_to_text}"
 
-    def describe(self, wording: Wording) -> str:
-        target = self._name_target(wording)
-        fields = self._fields(wording)
+    def describe(self, scope: FixScope) -> str:
+        target = self._name_target(scope)
+        fields = self._fields(scope)
         if self.corrects_unit:
             return f"correct the {self.resource} {fields} of {target} {self.from_to_text}"
-        before, after = wording.amounts(self.resource, self.before, self.after)
+        before, after = scope.amounts(self.resource, self.before, self.after)
         if self.replaces_default:
             return f"give {target} a {self.resource} request of its own, of up to {after}"
-        if self._is_unstated(wording):
+        if self._is_unstated(scope):
             return f"give {target} a {self.resource} {fields} of {after} instead of {before}"
         return f"lower the {self.resource} {fields} of {target} from {before} to {after}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         cuts = self, *others
-        amounts = (wording.amounts(cut.resource, cut.before, cut.after)[1] for cut in cuts)
+        amounts = (scope.amounts(cut.resource, cut.before, cut.after)[1] for cut in cuts)
         targets = [f"{amount} {cut.resource}" for cut, amount in zip(cuts, amounts, strict=True)]
-        with_limits = [cut.lowers_limit(wording) for cut in cuts]
+        with_limits = [cut.lowers_limit(scope) for cut in cuts]
         fields = "requests and limits" if all(with_limits) else "requests"
         limited = list(dict.fromkeys(cut.resource for cut in compress(cuts, with_limits)))
         some_limits = limited and not all(with_limits)
         suffix = f" (and the {join_all(limited)} limit with it)" if some_limits else ""
         if all(cut.container == self.container for cut in others):
             return (
-                f"lower the {fields} of {self._name_target(wording)} to {join_all(targets)}{suffix}"
+                f"lower the {fields} of {self._name_target(scope)} to {join_all(targets)}{suffix}"
             )
         targets_with_containers = [
             f"{target} in {cut.container}" for cut, target in zip(cuts, targets, strict=True)
@@ -222,42 +222,42 @@ class LowerRequest(LowerAmount, PodEdit):
     def proviso(self) -> str:
         return "" if self.takes_nothing_away or self.is_unused else "if the app can do with that"
 
-    def proviso_in_note(self, wording: Wording) -> str:
+    def proviso_in_note(self, scope: FixScope) -> str:
         return "if the app can do with the lower request" if self.proviso else ""
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         if self.replaces_default:
             yield Row(Label.NOTE, "that much still fits, but put in what the container needs")
-        lowers_limit = self.lowers_limit(wording)
-        would_lower_limit = replace(self, keeps_limit=False).lowers_limit(wording)
+        lowers_limit = self.lowers_limit(scope)
+        would_lower_limit = replace(self, keeps_limit=False).lowers_limit(scope)
         if lowers_limit != would_lower_limit:  # only `keeps_limit` holds the equal limit back
             yield Row(Label.NOTE, "for the QoS class Guaranteed, lower the equal limit too")
         if self.precedent:
             yield Row(Label.NOTE, f"that is as much as {self.precedent}", is_detail=True)
 
-    def _name_target(self, wording: Wording) -> str:
+    def _name_target(self, scope: FixScope) -> str:
         """Name the container for the user, or the workload if the pod has only one container."""
-        spec = wording.pod.spec
+        spec = scope.pod.spec
         for container in spec.init_containers:
             if container.name == self.container:
                 kind = "sidecar" if container.restartable else "init container"
                 return f"{kind} {container.name}"
         if len(spec.containers) + len(spec.init_containers) > 1:
             return f"container {self.container}"
-        return wording.workload
+        return scope.workload
 
-    def _fields(self, wording: Wording) -> str:
-        return "request and limit" if self.lowers_limit(wording) else "request"
+    def _fields(self, scope: FixScope) -> str:
+        return "request and limit" if self.lowers_limit(scope) else "request"
 
-    def lowers_limit(self, wording: Wording) -> bool:
+    def lowers_limit(self, scope: FixScope) -> bool:
         """Return whether the edit also changes the limit in the container's manifest."""
-        spec = (template_made_from(wording.pod, wording.cluster.snapshot) or wording.pod).spec
+        spec = (template_made_from(scope.pod, scope.cluster.snapshot) or scope.pod).spec
         containers = *spec.init_containers, *spec.containers
         return any(self._limit_follows(c) for c in containers if c.name == self.container)
 
-    def _is_unstated(self, wording: Wording) -> bool:
+    def _is_unstated(self, scope: FixScope) -> bool:
         """Return whether the container's manifest lacks the request, as when it is a default."""
-        template = template_made_from(wording.pod, wording.cluster.snapshot)
+        template = template_made_from(scope.pod, scope.cluster.snapshot)
         if not template:
             return False
         return any(
@@ -405,16 +405,16 @@ class CapRequest(LowerAmount):
             f"{self.container} in VerticalPodAutoscaler {self.autoscaler}"
         )
 
-    def describe(self, wording: Wording) -> str:
-        _, after = wording.amounts(self.resource, self.before, self.after)
-        vpa = self.find_autoscaler(wording.cluster)
+    def describe(self, scope: FixScope) -> str:
+        _, after = scope.amounts(self.resource, self.before, self.after)
+        vpa = self.find_autoscaler(scope.cluster)
         min_allowed = vpa.policy_for(self.container).min_allowed.get(self.resource, 0) if vpa else 0
         fields = (
             "minAllowed and maxAllowed"
             if scheduler_amount(self.resource, min_allowed) > self.after
             else "maxAllowed"
         )
-        follow_up = "" if wording.new else ", and delete the pod"
+        follow_up = "" if scope.is_new_pod else ", and delete the pod"
         return (
             f"cap the {self.resource} of container {self.container} at {after} with {fields} in "
             f"spec.resourcePolicy.containerPolicies{follow_up}"
@@ -425,9 +425,9 @@ class CapRequest(LowerAmount):
         risk = "run out of memory" if self.resource == MEMORY else "be slow"
         return f"the container gets less than is recommended, and may {risk}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
-        if self.find_autoscaler(wording.cluster) is None:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
+        if self.find_autoscaler(scope.cluster) is None:
             owner = f"{VerticalPodAutoscaler.kind_name} {self.autoscaler}"
             path = f"spec.resourcePolicy.containerPolicies[{self.container}].maxAllowed"
             yield diff_of(owner, {}, {self.resource: self.quantity}, path).row
@@ -494,12 +494,12 @@ class LowerPodRequest(LowerAmount, PodEdit):
     def message(self) -> str:
         return f"lower the {self.resource} request in spec.resources {self.from_to_text}"
 
-    def describe(self, wording: Wording) -> str:
-        before, after = wording.amounts(self.resource, self.before, self.after)
-        fields = "request and limit" if self._limit_follows(wording.pod) else "request"
+    def describe(self, scope: FixScope) -> str:
+        before, after = scope.amounts(self.resource, self.before, self.after)
+        fields = "request and limit" if self._limit_follows(scope.pod) else "request"
         return (
             f"lower the pod-level {self.resource} {fields} of "
-            f"{wording.workload} from {before} to {after}"
+            f"{scope.workload} from {before} to {after}"
         )
 
     def apply_to_pod(self, pod: Pod) -> Pod:

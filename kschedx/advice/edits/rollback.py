@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.advice.edits.corrections import CorrectValue
-from kschedx.advice.edits.edit import Cost, Edit, Step, Wording, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step, WorkloadT
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.workloads import ScaleDown
 from kschedx.advice.kubectl.diffs import diff_of, source_row
@@ -132,7 +132,7 @@ class UndoRollout(Edit):
     def message(self) -> str:
         return self.instructions.message
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return self.clause
 
     def as_manual_step(self, *, is_cause: bool) -> ManualStep:
@@ -152,7 +152,7 @@ class UndoRollout(Edit):
             repairs_cause=is_cause,
         )
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         return iter(self.git_rows)
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
@@ -212,16 +212,16 @@ class ScaleBack(ScaleDown):
     is_earlier_count: bool = False
     """Whether the workload had this many replicas before."""
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         # The text on an autoscaler's limits is empty unless those have to change instead.
-        if not self.is_earlier_count or self.describe_as_scaler_change(wording):
-            return super().describe(wording)
+        if not self.is_earlier_count or self.describe_as_scaler_change(scope):
+            return super().describe(scope)
         replicas = format_count(self.replicas, "replica")
-        return f"scale {self.kind} {wording.name(self.workload)} back to {replicas}"
+        return f"scale {self.kind} {scope.name(self.workload)} back to {replicas}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        pods = map(wording.cluster.snapshot.all(Pod).__getitem__, self.pods)
-        name = name_owner(self.owner, wording.namespace)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        pods = map(scope.cluster.snapshot.all(Pod).__getitem__, self.pods)
+        name = name_owner(self.owner, scope.namespace)
         if running := sum(bool(pod.spec.node_name) for pod in pods):
             yield Row(Label.HARM, f"stops {format_count(running, 'running pod')} of {name}")
         if not self.replicas:
@@ -252,9 +252,9 @@ class UndoOtherRollout(UndoRollout):
     def approver(self) -> str:
         return f"the owner of {self.owner}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         assert self.owner is not None
-        name = name_owner(self.owner, wording.namespace)
+        name = name_owner(self.owner, scope.namespace)
         yield Row(Label.HARM, f"replaces the pods of {name}, and undoes its whole last change")
         yield Row(Label.ASK, f"the owner of {name}")
         yield from self.git_rows

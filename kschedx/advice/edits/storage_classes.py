@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import ClassVar, Final
 
 from kschedx.advice.edits.claims import late_binding_version, provisioning_rows
-from kschedx.advice.edits.edit import Cost, Edit, Step, Wording
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.kubectl.recreation import copy_class_command
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -45,8 +45,8 @@ class CopyStorageClass(Edit):
     def command(self) -> CommandLine:
         return copy_class_command(self.original, self.name)
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        return provisioning_rows(self.original, wording.cluster)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        return provisioning_rows(self.original, scope.cluster)
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
         return self.original in cluster.snapshot.all(StorageClass)
@@ -78,8 +78,8 @@ class MarkDefaultClass(Edit):
         annotation = f"{_DEFAULT_CLASS_ANNOTATION}=true"
         return kubectl("annotate", "sc", self.name, annotation, "--overwrite")
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from provisioning_rows(self.name, wording.cluster)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from provisioning_rows(self.name, scope.cluster)
         yield Row(Label.NOTE, "all other claims that name no class get it too")
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
@@ -118,7 +118,7 @@ class IgnoreStorageCapacity(Edit):
         patch = compact_json({"spec": {"storageCapacity": False}})
         return kubectl("patch", "csidriver", self.driver, "-p", patch)
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield assumption_row(f"{self.driver} makes the volume")
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:

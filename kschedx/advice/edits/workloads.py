@@ -9,7 +9,7 @@ documents the members that the classes override.
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
 
-from kschedx.advice.edits.edit import Cost, Edit, KeyedEdit, Step, Wording, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, KeyedEdit, Step, WorkloadT
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all, join_names
@@ -67,8 +67,8 @@ class SetStrategy(Edit):
             f"in {self.kind} {self.deployment}"
         )
 
-    def describe(self, wording: Wording) -> str:
-        workload = wording.cluster.snapshot.get(workload_kind(self.kind), self.deployment)
+    def describe(self, scope: FixScope) -> str:
+        workload = scope.cluster.snapshot.get(workload_kind(self.kind), self.deployment)
         old_pods = inflect(self.max_unavailable, "an old pod", "old pods")
         if workload is not None and workload.desired_pods == 1:
             old_pods = "the old pod"
@@ -110,9 +110,9 @@ class SetPartition(Edit):
             f"update one pod first (partition {self.partition} in StatefulSet {self.stateful_set})"
         )
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return (
-            f"update only one pod of {wording.name(self.stateful_set)} "
+            f"update only one pod of {scope.name(self.stateful_set)} "
             f"first (partition {self.partition})"
         )
 
@@ -151,20 +151,20 @@ class WorkloadEdit(Edit):
     def scale_command(self) -> CommandLine:
         return kubectl("scale", *self.kubectl_arguments, f"--replicas={self.scales_to}")
 
-    def describe_as_scaler_change(self, wording: Wording) -> str:
+    def describe_as_scaler_change(self, scope: FixScope) -> str:
         """Describe a scale-down as a change of the limits of the workload's autoscaler.
 
         An autoscaler would undo a plain `kubectl scale`. The result is empty if there is no
         autoscaler, if the new count is 0, or if the maximum is already low enough.
         """
-        snapshot = wording.cluster.snapshot
+        snapshot = scope.cluster.snapshot
         workload = snapshot.get(workload_kind(self.kind), self.workload)
         scaler = scaler_of_owner(workload, snapshot) if workload else None
         replicas = self.scales_to
         if scaler is None or not replicas or replicas >= scaler.maximum:
             return ""
         scaler_type, scaler_name = scaler_behind(scaler)
-        name = f"{scaler_type.kind} {wording.name(f'{scaler.namespace}/{scaler_name}')}"
+        name = f"{scaler_type.kind} {scope.name(f'{scaler.namespace}/{scaler_name}')}"
         count = format_count(replicas, "replica")
         if replicas < scaler.minimum:
             return f"lower the minimum and the maximum of {name} to {count}"
@@ -195,18 +195,18 @@ class ScaleDown(WorkloadEdit):
             f"{join_names(self.pods)}"
         )
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         before = self.replicas + len(self.pods)
         after = format_count(self.replicas, "replica")
-        scaling = f"scale {self.kind} {wording.name(self.workload)} from {before} to {after}"
-        return self.describe_as_scaler_change(wording) or scaling
+        scaling = f"scale {self.kind} {scope.name(self.workload)} from {before} to {after}"
+        return self.describe_as_scaler_change(scope) or scaling
 
     @property
     def drawback(self) -> str:
         return f"deletes {format_count(len(self.pods), 'pod')} of {self.owner}"
 
-    def warning(self, wording: Wording, harm: str) -> str:
-        return f"Do not {self.describe(wording)}: {harm}."
+    def warning(self, scope: FixScope, veto: str) -> str:
+        return f"Do not {self.describe(scope)}: {veto}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         """Delete the pods, and scale all their controllers, such as ReplicaSet and Deployment."""
@@ -249,13 +249,13 @@ class RaiseQuota(KeyedEdit):
         """Return the edit with a limit that is also enough for the workload's next rollout."""
         return replace(self, after=max(self.after, self.for_rollout))
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
         if self.for_rollout == self.after:  # the next rollout has decided the new limit
             note = f"that includes quota for the next rollout of Deployment {self.rollout_of}"
             yield Row(Label.NOTE, note) if self.rollout_of else NEXT_ROLLOUT_NOTE
-        workload = template_owner(wording.pod, wording.cluster.snapshot)
-        scaler = workload and scaler_of(ObjectIdentity.of(workload), wording.cluster.snapshot)
+        workload = template_owner(scope.pod, scope.cluster.snapshot)
+        scaler = workload and scaler_of(ObjectIdentity.of(workload), scope.cluster.snapshot)
         if workload and scaler and scaler.maximum > workload.replicas:
             for_maximum = self.for_more_pods(scaler.maximum - workload.replicas)
             yield Row(
@@ -281,22 +281,22 @@ class RaiseQuota(KeyedEdit):
         quota = relative_name(self.quota, namespace)
         return f"raise {self.resource} to {self.hard} in ResourceQuota {quota}"
 
-    def _amounts(self, wording: Wording) -> str:
-        before, after = wording.amounts(counted_resource(self.resource), self.before, self.after)
+    def _amounts(self, scope: FixScope) -> str:
+        before, after = scope.amounts(counted_resource(self.resource), self.before, self.after)
         return f"from {before} to {after}"
 
-    def describe(self, wording: Wording) -> str:
-        quota = wording.name(self.quota)
-        return f"raise {self.resource} of ResourceQuota {quota} {self._amounts(wording)}"
+    def describe(self, scope: FixScope) -> str:
+        quota = scope.name(self.quota)
+        return f"raise {self.resource} of ResourceQuota {quota} {self._amounts(scope)}"
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         if any(other.quota != self.quota for other in others):
             return ""
-        limits = [f"{edit.resource} {edit._amounts(wording)}" for edit in (self, *others)]
+        limits = [f"{edit.resource} {edit._amounts(scope)}" for edit in (self, *others)]
         if len(others) > 1:
             # With three or more limits, only the diff shows the old amounts.
             limits = [f"{edit.resource} to {edit.hard}" for edit in (self, *others)]
-        return f"raise {join_all(limits)} in ResourceQuota {wording.name(self.quota)}"
+        return f"raise {join_all(limits)} in ResourceQuota {scope.name(self.quota)}"
 
     def _before_and_after(self, cluster: ClusterView) -> tuple[ResourceQuota, ResourceQuota]:
         quota = cluster.snapshot.all(ResourceQuota)[self.quota]
@@ -366,8 +366,8 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
         replicas = format_count(self.after, "replica")
         return f"scale {self.kind} {name} from {self.before} to {replicas}"
 
-    def describe(self, wording: Wording) -> str:
-        return self.describe_as_scaler_change(wording) or super().describe(wording)
+    def describe(self, scope: FixScope) -> str:
+        return self.describe_as_scaler_change(scope) or super().describe(scope)
 
     @property
     def proviso(self) -> str:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import ClassVar, Final
 
-from kschedx.advice.edits.edit import Step, Wording
+from kschedx.advice.edits.edit import FixScope, Step
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.remedies.moves import remedy as moves
@@ -57,8 +57,8 @@ class NeverPreempt(RaisePriority):
     def message(self) -> str:
         return f"use {self.class_words} with preemptionPolicy {PREEMPT_NEVER}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"give {wording.workload} a PriorityClass that does not preempt"
+    def describe(self, scope: FixScope) -> str:
+        return f"give {scope.workload} a PriorityClass that does not preempt"
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         pod, cluster = super().apply(pod, cluster)
@@ -95,7 +95,7 @@ def propose_against_preemption(goal: GoalSearch) -> Iterator[Proposal]:
         never_preempt = NeverPreempt(min(priority, MAX_USER_PRIORITY), "", name)
         yield ProposedEdits((never_preempt,), owner=preemptor)
 
-    # For a lasting loss of pods, the usual remedies for missing pods propose more room.
+    # For a permanent loss of pods, the usual remedies for missing pods propose more room.
     if goal.risk.code is not RiskCode.LOSS:
         yield from propose_more_room(goal)
 

@@ -11,14 +11,14 @@ from typing import Final
 from kschedx.advice.edits.corrections import CorrectTaint
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.remedies.tolerate_taint import lasting_taint_of
+from kschedx.advice.remedies.tolerate_taint import permanent_taint_of
 from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 
 def _for_taint(cause: UntoleratedTaint, rejection: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield the correction of the node's taint, unless it is temporary or is no misspelling."""
-    taint = lasting_taint_of(cause)
+    taint = permanent_taint_of(cause)
     if taint and (correction := CorrectTaint.of(taint, rejection.pod.pod.spec, rejection.cluster)):
         yield correction
 

@@ -15,7 +15,7 @@ from itertools import islice
 from typing import ClassVar, Final
 
 from kschedx.advice.edits.creation import SetResources
-from kschedx.advice.edits.edit import Cost, Edit, Step, Wording
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -82,7 +82,7 @@ class CreateLimitRange(Edit):
         amounts = [f"{side}.{resource} {value}" for side, resource, value in self.amounts]
         return Row(Label.NOTE, f"a container that sets none gets {join_all(amounts)}")
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield self.note
 
     def _defaults(self, side: str) -> dict[str, Quantity]:

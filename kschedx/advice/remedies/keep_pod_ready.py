@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import ClassVar, Final
 
 from kschedx.advice.edits.drains import AddReplicaForDrain, RestartElsewhere
-from kschedx.advice.edits.edit import Cost, Edit, Edits, PodEdit, Step, Wording
+from kschedx.advice.edits.edit import Cost, Edit, Edits, FixScope, PodEdit, Step
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -49,9 +49,9 @@ class SpreadReplicas(PodEdit):
     def message(self) -> str:
         return f"add a topology spread constraint for {self.topology_key}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         domains = "zones" if self.topology_key == ZONE else "nodes"
-        return f"spread the pods of {wording.workload} over the {domains}"
+        return f"spread the pods of {scope.workload} over the {domains}"
 
     def relies_on(self, other: Edit) -> bool:
         # One pod cannot be spread. The rollout may still move it out of harm's way, by chance.
@@ -85,7 +85,7 @@ class CreateBudget(Edit):
     def message(self) -> str:
         return f"give {self.owner} a PodDisruptionBudget with maxUnavailable 1"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return f"give {self.owner.name} a PodDisruptionBudget"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
@@ -113,7 +113,7 @@ class AddReplica(AddReplicaForDrain):
     def message(self) -> str:
         return f"scale {self.kind} {self.workload} from {self.before} to {self.replicas} replicas"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return self.message
 
 
@@ -124,7 +124,7 @@ class StartNewPodsFirst(SetStrategy):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STRATEGY
     proviso: ClassVar[str] = "if two versions may run together"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return "let the rollout start a new pod first (maxSurge 1, maxUnavailable 0)"
 
 

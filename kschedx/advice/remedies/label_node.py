@@ -121,7 +121,7 @@ def _label_for_all_waiting_pods(search: RemedySearch) -> Iterator[Proposal]:
         if not isinstance(edit, LabelNode) or len(fix.edits) != 1:
             continue
         # A fix with a `source_step` carries out a step of the diagnosis, and is left as it is.
-        if not fix.solves_problem or fix.source_step or fix.harm:
+        if not fix.solves_problem or fix.source_step or fix.veto:
             continue
         edits = labels_for_all_waiting_pods(edit, evidence.pod, evidence.cluster, search.scheduler)
         if not edits or not all(map(search.can_make, edits)):

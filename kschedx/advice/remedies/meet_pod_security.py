@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any, ClassVar, Final, NamedTuple
 
 from kschedx.advice.edits.creation import LowerSecurityLevel, UnreadFieldEdit
-from kschedx.advice.edits.edit import Edit, Wording, WorkloadT
+from kschedx.advice.edits.edit import Edit, FixScope, WorkloadT
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.model.api.core import Namespace
@@ -58,10 +58,10 @@ class CompleteSecurityContext(UnreadFieldEdit):
         names = ", ".join(_REQUIRED_FIELDS[rule].name for rule in self.rules)
         return f"set {names} in securityContext"
 
-    def describe(self, wording: Wording) -> str:
-        return f"set the missing securityContext fields in {wording.workload}"
+    def describe(self, scope: FixScope) -> str:
+        return f"set the missing securityContext fields in {scope.workload}"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         if "root-unset" in self.rules:
             yield Row(Label.NOTE, "an image that runs as root also needs runAsUser")
 

@@ -8,7 +8,7 @@ proposes that, if an object with a similar name exists.
 from collections.abc import Iterator
 from typing import ClassVar, Final
 
-from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, PodEdit, Step
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.model.api.core import ServiceAccount
@@ -32,7 +32,7 @@ class CreateServiceAccount(Edit):
     cost: ClassVar[Cost] = Cost.REPAIRED
     name: str
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.NOTE, "it has only the rights that bindings give to its name")
 
     @property
@@ -81,8 +81,8 @@ class RemovePriorityClass(PodEdit):
     message: ClassVar[str] = "remove priorityClassName"
     proviso: ClassVar[str] = "if the default priority will do"
 
-    def describe(self, wording: Wording) -> str:
-        return f"{self.message} from {wording.workload}"
+    def describe(self, scope: FixScope) -> str:
+        return f"{self.message} from {scope.workload}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(priority_class_name="")

@@ -11,7 +11,7 @@ Changes of other objects are put back by `take_back_culprit.py` after they were 
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
-from kschedx.advice.edits.edit import Edit, Edits, PodEdit, Wording, apply_to_workload
+from kschedx.advice.edits.edit import Edit, Edits, FixScope, PodEdit, apply_to_workload
 from kschedx.advice.edits.put_parts_back import PutPartsBack
 from kschedx.advice.edits.resources import LowerRequest, request_of
 from kschedx.advice.fix import Fix
@@ -73,8 +73,8 @@ class PutFieldsBack(PodEdit):
     def message(self) -> str:
         return f"put back the earlier {self._yaml_names}"
 
-    def describe(self, wording: Wording) -> str:
-        return f"put back the earlier {self._yaml_names} of {wording.workload}"
+    def describe(self, scope: FixScope) -> str:
+        return f"put back the earlier {self._yaml_names} of {scope.workload}"
 
     @property
     def _yaml_names(self) -> str:

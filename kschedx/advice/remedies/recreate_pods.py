@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from kschedx.advice.edits.deletions import DeletePods, EndDeletion, RecreatePods
-from kschedx.advice.edits.edit import Edits, Step, Wording
+from kschedx.advice.edits.edit import Edits, FixScope, Step
 from kschedx.advice.edits.workloads import SetPartition
 from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
@@ -49,16 +49,16 @@ class LowerPartition(SetPartition):
     def message(self) -> str:
         return f"set partition {self.partition} in StatefulSet {self.stateful_set}"
 
-    def describe(self, wording: Wording) -> str:
-        name = wording.name(self.stateful_set)
+    def describe(self, scope: FixScope) -> str:
+        name = scope.name(self.stateful_set)
         return f"lower the partition of StatefulSet {name} to {self.partition}"
 
 
 class DeleteReplica(DeletePods):
     """An edit that deletes a replica, so that another of the same workload gets its node."""
 
-    def describe(self, wording: Wording) -> str:
-        return f"delete pod {wording.names(self.pods)}, which has taken its node"
+    def describe(self, scope: FixScope) -> str:
+        return f"delete pod {scope.names(self.pods)}, which has taken its node"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = delete_command(self.pods)

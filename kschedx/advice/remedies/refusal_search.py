@@ -18,8 +18,8 @@ from kschedx.advice.edits.creation import CorrectServiceAccount, Resume
 from kschedx.advice.edits.edit import (
     Edit,
     Edits,
+    FixScope,
     PodEdit,
-    Wording,
     apply_all,
     apply_to_workload,
     remedy_kind_of,
@@ -55,7 +55,7 @@ from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import with_node_join_times
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
-from kschedx.advice.wording.fixes import wording_for
+from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.base.work import Allowance, SearchKind
@@ -217,10 +217,9 @@ class RefusalSolver(Solver[_RefusalEdits]):
         assert self._goal is not None
         return self._goal.simulate(ProposedEdits(edits, owner=Owner.of(self._workload)))
 
-    def wording(self, *, new: bool) -> Wording:
-        """Return the context for describing the fixes. `new` means that no pod needs a restart."""
-        baseline = self._outcome(())
-        return wording_for(self._pod, self._cluster_with_workload, new=new, baseline=baseline)
+    def scope(self, *, is_new_pod: bool) -> FixScope:
+        cluster = self._cluster_with_workload
+        return scope_for(self._pod, cluster, is_new_pod=is_new_pod, baseline=self._outcome(()))
 
     def _is_admitted(self, edits: Edits) -> bool:
         return not self._refusals(edits)
@@ -244,7 +243,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
         self._diagnosis_steps = Proposals(investigation).manual_steps if investigation else ()
 
         results = search(self, SearchLimits(max_per_kind=1), review)
-        fixes = [self._with_later_effects(fix) for fix in results if not fix.harm]
+        fixes = [self._with_later_effects(fix) for fix in results if not fix.veto]
         shown = list(filter(review.would_show, fixes))
         if not any(fix.repairs_cause for fix in shown):
             steps = [step for step in self._diagnosis_steps if step.removes_cause or not shown]
@@ -254,8 +253,8 @@ class RefusalSolver(Solver[_RefusalEdits]):
             }
             steps = [step for step in steps if step.remedy not in tested_kinds]
             fixes += map(Fix.of_manual_step, steps)
-        harmful = [fix for fix in results if fix.harm]
-        return [*fixes, *harmful]
+        vetoed = [fix for fix in results if fix.veto]
+        return [*fixes, *vetoed]
 
     def proposals(self) -> Iterator[_RefusalEdits]:
         """Yield the sets of edits that the search starts from. `replay` may extend each."""
@@ -487,14 +486,14 @@ class RefusalSolver(Solver[_RefusalEdits]):
         if self._goal is not None:
             return self._goal.tested(self._simulate(edits).proposed)
         fix = Fix(edits).in_doubt().with_rows(_ACCEPTED_ROW, _NOT_SIMULATED_ROW)
-        return replace(fix, harm=forbidden_reason(edits, self._pod, self._cluster))
+        return replace(fix, veto=forbidden_reason(edits, self._pod, self._cluster))
 
     def _with_all_victims(self, fix: Fix) -> Fix:
         """Return the fix with an outcome over several orders of events, if its pods may preempt.
 
         They may if they evicted pods in the first simulation, or while a new node has not joined.
         """
-        if not (self._is_standalone and fix.outcome) or fix.harm:
+        if not (self._is_standalone and fix.outcome) or fix.veto:
             return fix
         workload, snapshot = self._apply(fix.edits)
         if not isinstance(workload, Rollable):
@@ -556,7 +555,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
         combined = fit_amounts((*first, *second), works, self._wanted_pods)
         # `fit_amounts` drops needless edits. Without the first, the rest is a fix of its own.
         keeps_first_step = combined and combined[0].code == first[0].code
-        return combined if keeps_first_step and not self._tested(combined).harm else ()
+        return combined if keeps_first_step and not self._tested(combined).veto else ()
 
     def _explain_second_step(self, first: Edits) -> Iterator[Row]:
         """Yield a note on how many pods get no node with the first step alone."""
@@ -565,7 +564,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
             step = "the higher quota" if isinstance(first[0], RaiseQuota) else "the first step"
             fit = inflect(count, "fits", "fit")
             note = f"with {step} alone, {format_count(count, 'pod')} still {fit} no node"
-            yield Row(Label.NOTE, note, is_replayed=True)
+            yield Row(Label.NOTE, note, is_computed=True)
 
 
 def _quota_resource(refusal: CreationRefusal) -> str:
@@ -590,10 +589,10 @@ def fixes_for_refused_pods(goal: GoalSearch, owner: Owner, review: Review) -> It
         before.all(kind).keys() - after.all(kind).keys() for kind in KINDS_BY_REFUSAL_CODE.values()
     )
     for fix in solver.solve(review):
-        if fix.harm or (deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING):
+        if fix.veto or (deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING):
             continue
         if not fix.is_simulated:
-            yield InCluster(wording_for(goal.pod(owner), goal.cluster, new=True)).priced(fix)
+            yield InCluster(scope_for(goal.pod(owner), goal.cluster, is_new_pod=True)).priced(fix)
         elif (
             fix.solves_problem or not goal.simulate(ProposedEdits(fix.edits, owner=owner)).refusals
         ):

@@ -9,7 +9,7 @@ that work as fixes.
 from collections.abc import Iterator
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.edits.edit import CountEdit, Edit, Wording
+from kschedx.advice.edits.edit import CountEdit, Edit, FixScope
 from kschedx.advice.edits.placement import CountOwnRevision, HonorTaints, SpreadEdit
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -42,10 +42,8 @@ class RaiseMaxSkew(SpreadEdit, CountEdit):
     def message(self) -> str:
         return f"raise maxSkew over {self.topology_key} from {self.before} to {self.after}"
 
-    def describe(self, wording: Wording) -> str:
-        has_several_rules = (
-            sum(map(is_hard_spread, wording.pod.spec.topology_spread_constraints)) > 1
-        )
+    def describe(self, scope: FixScope) -> str:
+        has_several_rules = sum(map(is_hard_spread, scope.pod.spec.topology_spread_constraints)) > 1
         which_rule = f" for each {topology_word(self.topology_key)}" if has_several_rules else ""
         return f"raise maxSkew{which_rule} from {self.before} to {self.after}"
 
@@ -55,8 +53,8 @@ class RaiseMaxSkew(SpreadEdit, CountEdit):
             f"one {topology_word(self.topology_key)} may have {self.after} pods more than another"
         )
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
-        yield from super().rows(wording)
+    def rows(self, scope: FixScope) -> Iterator[Row]:
+        yield from super().rows(scope)
         yield Row(Label.NOTE, "with more replicas, pods can be Pending again")
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -74,7 +72,7 @@ class SpreadIfPossible(SpreadEdit):
     def message(self) -> str:
         return f"set whenUnsatisfiable: {_SCHEDULE_ANYWAY} in the spread over {self.topology_key}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return f"make the spread rule a preference ({_SCHEDULE_ANYWAY})"
 
     @property

@@ -36,7 +36,7 @@ def is_held_by_partition(rollout: StuckRollout) -> bool:
     """Return whether the rollout is held, and its workload has a partition that can be lowered."""
     run = rollout.worst
     has_partition = run.item.takes_partition and run.item.partition > 0
-    return has_partition and bool(run.held_by) and run.lasting_wait is None
+    return has_partition and bool(run.held_by) and run.permanent_wait is None
 
 
 def is_gap_of_held_workload(risk: Risk, held: Risk) -> bool:
@@ -69,7 +69,7 @@ def obstacle_behind_partition(goal: GoalSearch) -> Row | None:
         return None
     summary = DeadlockCause(released.worst, released.run, new_pod=None).summary()
     text = f"with partition 0, the rollout would get stuck: {summary.reason}"
-    return Row(Label.THEN, text, is_replayed=True)
+    return Row(Label.THEN, text, is_computed=True)
 
 
 REMEDY: Final = Remedy(against_risk={RiskCode.HELD: _propose})

@@ -1,7 +1,7 @@
 """Proposes to remove the taint for which a node rejects a Pending pod.
 
 Taints that only mirror the node's state, such as not-ready, are left alone. If the taint reserves
-the node for other pods, `advice/harm.py` later marks the fix as harmful.
+the node for other pods, `advice/harm.py` later vetoes the fix.
 """
 
 from collections.abc import Iterator
@@ -10,13 +10,13 @@ from typing import Final
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import RemoveTaint
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.remedies.tolerate_taint import lasting_taint_of
+from kschedx.advice.remedies.tolerate_taint import permanent_taint_of
 from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 
 def _remove_taint(cause: UntoleratedTaint, rejected: PodAndRejectingNode) -> Iterator[Edit]:
-    if taint := lasting_taint_of(cause):
+    if taint := permanent_taint_of(cause):
         yield RemoveTaint(rejected.node.name, taint)
 
 

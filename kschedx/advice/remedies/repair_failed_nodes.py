@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import ClassVar, Final
 
-from kschedx.advice.edits.edit import Cost, Edit, Wording
+from kschedx.advice.edits.edit import Cost, Edit, FixScope
 from kschedx.advice.edits.manual import ManualStep, waiting_step
 from kschedx.advice.edits.nodes import Uncordon
 from kschedx.advice.fix import Fix
@@ -57,7 +57,7 @@ def propose_out_of_service_taint(goal: GoalSearch) -> Iterator[ProposedEdits]:
     if world.why_no_eviction or goal.owner in map(
         world.store.workload_of, run.pods_blocking_replacements
     ):
-        repaired = replace(failure, step=replace(failure.step, out_of_service=True))
+        repaired = replace(failure, action=replace(failure.action, out_of_service=True))
         yield ProposedEdits((RepairFailedNodes(),), scenario=repaired)
 
 
@@ -168,7 +168,7 @@ class RepairFailedNodes(Edit):
     def message(self) -> str:
         return "have failed nodes powered off and tainted out-of-service automatically"
 
-    def rows(self, wording: Wording) -> Iterator[Row]:
+    def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(
             Label.NOTE, "the node repair of a managed service has the same effect, but takes longer"
         )

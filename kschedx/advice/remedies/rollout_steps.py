@@ -17,7 +17,7 @@ from kschedx.advice.remedies.roll_back import rollback_fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
-from kschedx.advice.wording.fixes import wording_for
+from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
@@ -49,7 +49,7 @@ def rollback_for_stuck_rollout(stuck: StuckRollout) -> Iterator[Fix]:
         return
     outcomes = OutcomeSimulator(rollout.control_plane, stuck.cluster)
     if fix := rollback_fix(undo, pod, stuck.item, outcomes):
-        yield InCluster(wording_for(pod, stuck.cluster), outcomes).priced(fix)
+        yield InCluster(scope_for(pod, stuck.cluster), outcomes).priced(fix)
 
 
 def steps_to_continue_rollout(rollout: StuckRollout) -> Iterator[Fix]:
@@ -58,7 +58,7 @@ def steps_to_continue_rollout(rollout: StuckRollout) -> Iterator[Fix]:
     Its controller either waits for something outside the simulation, or for the old pods to be
     deleted.
     """
-    if (wait := rollout.worst.lasting_wait) is not None:
+    if (wait := rollout.worst.permanent_wait) is not None:
         yield Fix.of_manual_step(
             ManualStep(
                 wait.advice, changes=False, result="the rollout goes on", remedy=RemedyKind.WAIT

@@ -47,8 +47,8 @@ def _is_worth_trying(search: RemedySearch) -> bool:
     # pools, is the exception: there, some unrelated workload could always be shrunk.
     if search.wants_details and not TargetPools(search.pod, search.cluster).prefers_pool_names:
         return True
-    harmless_fixes = (fix for fix in search.fixes if not (fix.harm or any(fix.losses())))
-    return not any(fix.counts_as_solution for fix in harmless_fixes)
+    allowed_fixes = (fix for fix in search.fixes if not (fix.veto or any(fix.losses())))
+    return not any(fix.counts_as_solution for fix in allowed_fixes)
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:

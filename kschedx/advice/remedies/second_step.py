@@ -56,7 +56,7 @@ def second_step_fixes(
     )
     scheduler = plane.scheduler_for(evidence.pod)
     results = solve_pod(evidence.attempt, evidence.cluster, scheduler, hints, Review())
-    fixes = [fix for fix in results if not fix.harm]
+    fixes = [fix for fix in results if not fix.veto]
     pod, snapshot = evidence.pod, evidence.snapshot
     if not (
         is_one_per_node(pod) or deserves_priority(pod, snapshot, None, waits_for_old_pods=False)

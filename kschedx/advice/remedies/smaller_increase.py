@@ -52,7 +52,7 @@ def _revise(search: RemedySearch) -> Iterator[Proposal]:
         else:
             # The search would skip mere edits, if putting the request back is a fix already.
             fix = search.outcomes.with_least_amounts(Fix((cut,)), search.pod)
-            yield fix.with_harm(forbidden_reason(fix.edits, search.pod, search.cluster))
+            yield fix.with_veto(forbidden_reason(fix.edits, search.pod, search.cluster))
 
 
 def _cuts_of_raised_requests(search: RemedySearch) -> Iterator[LowerRequest]:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, Wording, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step, WorkloadT
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -47,7 +47,7 @@ class ChangeStrategy(Edit):
         target = self.target
         return f"{self.change.action} in {target.kind} {target.namespace}/{target.name}"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return self.change.action
 
     def drawbacks(self, pod: Pod) -> Iterator[str]:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from kschedx.advice.trials.goal import GoalSearch
 
 
-def lasting_taint_of(cause: UntoleratedTaint) -> Taint | None:
+def permanent_taint_of(cause: UntoleratedTaint) -> Taint | None:
     """Return the taint that rejects the pod; None if it marks the node as cordoned or unhealthy."""
     if cause.key == UNSCHEDULABLE.key or cause.key.startswith(UNHEALTHY):
         return None
@@ -35,7 +35,7 @@ def lasting_taint_of(cause: UntoleratedTaint) -> Taint | None:
 
 
 def _tolerate_taint(cause: UntoleratedTaint, _: PodAndRejectingNode) -> Iterator[Edit]:
-    if taint := lasting_taint_of(cause):
+    if taint := permanent_taint_of(cause):
         yield AddToleration(taint)
 
 

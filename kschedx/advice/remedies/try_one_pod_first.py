@@ -27,7 +27,7 @@ def _set_partition(goal: GoalSearch) -> Iterator[Proposal]:
     if (
         stuck is None
         or stuck.worst.pods_assumed_not_to_recover
-        or len(stuck.worst.rollout.steps) != 1
+        or len(stuck.worst.rollout.versions) != 1
     ):
         return
     workload = stuck.item

@@ -175,7 +175,7 @@ class ChangeSolver(Solver[ProposedEdits]):
             if step.changes and not step.edits and not changed_nodes(self.goal):
                 self.manual_steps.append(Fix.of_manual_step(self._without_premature_commands(step)))
             return None
-        if proposal.harm:
+        if proposal.veto:
             return None
         return ProposedEdits(
             proposal.edits, source_fix=proposal, is_exact=proposal.outcome is not None
@@ -239,7 +239,7 @@ class ChangeSolver(Solver[ProposedEdits]):
             edits = lasting_edits
             rows.append(NEXT_ROLLOUT_NOTE)
         fix = goal.tested(replace(proposed, edits=edits)).with_rows(*rows)
-        if not (fix.harm or any(other.edits == edits for other in goal.working_fixes)):
+        if not (fix.veto or any(other.edits == edits for other in goal.working_fixes)):
             goal.working_fixes.append(fix)
         return fix
 
@@ -285,13 +285,13 @@ def solve_goal(goal: GoalSearch, review: Review) -> list[Fix]:
             return candidates
 
     searched = _search_remedies(goal, review)
-    working = [fix for fix in searched if fix.is_simulated and not fix.harm]
+    working = [fix for fix in searched if fix.is_simulated and not fix.veto]
     candidates += working
     # The block ends early if it uses up its allowance of work.
     with Allowance(SearchKind.FURTHER_FIXES):
         for edits in _edits_worth_extending(goal, working, review):
             candidates += _fixes_without_losses(goal, edits, candidates, review)
-    return [*candidates, *(fix for fix in searched if fix.harm or not fix.is_simulated)]
+    return [*candidates, *(fix for fix in searched if fix.veto or not fix.is_simulated)]
 
 
 def _fix_without_culprits(goal: GoalSearch, review: Review) -> Iterator[Fix]:
@@ -345,13 +345,13 @@ def _search_remedies(goal: GoalSearch, review: Review) -> list[Fix]:
     return [
         candidate
         for candidate in candidates
-        if candidate.harm or not candidate.is_simulated or candidate.edits in kept
+        if candidate.veto or not candidate.is_simulated or candidate.edits in kept
     ]
 
 
 def _drop_needless_manual_steps(candidates: Sequence[Fix], problem: Problem) -> Iterator[Fix]:
     """Yield the candidates, without the manual steps that a simulated fix makes needless."""
-    simulated_kinds = {fix.remedy_kind for fix in candidates if fix.solves_problem and not fix.harm}
+    simulated_kinds = {fix.remedy_kind for fix in candidates if fix.solves_problem and not fix.veto}
     for candidate in candidates:
         step = candidate.manual_step
         if step is None:

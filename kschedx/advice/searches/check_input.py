@@ -47,7 +47,7 @@ class AssumedClusterSearch(SearchWithCorrections):
         candidates = list(super().propose(review))
         yield from candidates
         # A fix that needs someone else's consent, such as adding nodes, points to the cluster.
-        if self.lacks_node or any(fix.needs_consent and not fix.harm for fix in candidates):
+        if self.lacks_node or any(fix.needs_consent and not fix.veto for fix in candidates):
             yield Fix.of_manual_step(_SET_NODES)
 
 

@@ -51,7 +51,7 @@ class SearchWithCorrections(WrappedSearch):
 def _is_whole_fix(candidate: Fix, review: Review) -> bool:
     """Return whether a candidate removes the risk for all workloads, is harmless, and is shown."""
     is_harmless = not (
-        candidate.harm
+        candidate.veto
         or candidate.trial.price.drawbacks
         or candidate.trial.still_at_risk
         or any(candidate.losses())

@@ -21,14 +21,14 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.searches.change_remedies import has_remedies
 from kschedx.advice.searches.new_pod import (
     NewPodSearch,
+    scope_for_target,
     without_commands_on_pod,
-    wording_for_target,
 )
 from kschedx.advice.searches.origin_cache import OriginCache
 from kschedx.advice.searches.risk import ChangeSearch
 from kschedx.advice.searches.solver import SolverSearch
 from kschedx.advice.trials.goal import GoalSearch
-from kschedx.advice.wording.fixes import wording_for
+from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply, reporting_workload_of
 from kschedx.changes.deploy.target import SCALED, Target, workloads_of
@@ -165,7 +165,7 @@ def _search_for_node_name(facts: WrongNodeName, cache: OriginCache) -> FixSearch
         if candidate.solves_problem:
             steps = steps_for_edits(candidate.edits, pod, cluster)
             fixes.append(without_commands_on_pod(candidate.with_steps(steps), pod))
-    return SolverSearch(lambda _: fixes, wording_for(pod, cluster, new=True))
+    return SolverSearch(lambda _: fixes, scope_for(pod, cluster, is_new_pod=True))
 
 
 def _search_for_refused_pods(facts: PodsNotCreated, _: OriginCache) -> FixSearch | None:
@@ -183,7 +183,9 @@ def _search_for_refused_pods(facts: PodsNotCreated, _: OriginCache) -> FixSearch
         for item in created:
             snapshot = snapshot.without_object(type(item), key_of(item))
     solver = RefusalSolver(target.workload, snapshot, applied.control_plane, None, owner)
-    return SolverSearch(solver.solve, wording_for_target(solver.wording(new=True), target, applied))
+    return SolverSearch(
+        solver.solve, scope_for_target(solver.scope(is_new_pod=True), target, applied)
+    )
 
 
 def _search_for_queued_job(facts: JobNotAdmitted, _: OriginCache) -> FixSearch | None:

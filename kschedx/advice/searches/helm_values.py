@@ -22,7 +22,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.order import sort_candidates
 from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.blame import is_issue_gone
-from kschedx.advice.remedies.corrections.change_parts import is_safe_to_show, path_from_steps
+from kschedx.advice.remedies.corrections.change_parts import is_safe_to_show, path_from_segments
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.remedies.corrections.search import may_be_corrected
 from kschedx.advice.remedies.corrections.wording import (
@@ -105,12 +105,12 @@ class HelmSearch(WrappedSearch):
     def propose(self, review: Review) -> list[Fix]:
         """Return the candidates that work with Helm, then those it would undo, then the harmful."""
         proposed = list(self.inner.propose(review))
-        harmful = [fix for fix in proposed if fix.harm]
-        promising = (fix for fix in proposed if not fix.harm and review.is_worth_simulating(fix))
+        vetoed = [fix for fix in proposed if fix.veto]
+        promising = (fix for fix in proposed if not fix.veto and review.is_worth_simulating(fix))
         candidates = review.apply_rules(fix.context.deliver(fix) for fix in promising)
         if self._search is None:  # a rollback or an uninstall, which takes no values
             kept = (fix for fix in candidates if KeepObject.code not in fix.codes)
-            return [*(replace(fix, context=_InRelease(fix.context)) for fix in kept), *harmful]
+            return [*(replace(fix, context=_InRelease(fix.context)) for fix in kept), *vetoed]
 
         # Finding arguments takes several renderings, so only the best candidates get them.
         remaining = sort_candidates(candidates, review.problem)
@@ -130,7 +130,7 @@ class HelmSearch(WrappedSearch):
             replace(fix, context=_InRelease(fix.context, self._search))
             for fix in (*usable, *undone)
         )
-        return [*in_release, *harmful]
+        return [*in_release, *vetoed]
 
 
 class _InRelease(WrappedContext):
@@ -247,7 +247,7 @@ class _ValueSearch(Record, dict=True):
             for write in end.request.refused_writes:
                 # `meant` is the path at which the refused field probably belongs.
                 paths = (
-                    path_from_steps(refusal.meant) for refusal in write.refusals if refusal.meant
+                    path_from_segments(refusal.meant) for refusal in write.refusals if refusal.meant
                 )
                 intended_paths.update(paths)
         return any(
@@ -325,7 +325,7 @@ class _ValueSearch(Record, dict=True):
         stop_if_out_of_work()
         charge_work(Units.CHART_RENDERED)
         arguments_by_line = {self.upgrade.line: arguments}
-        script = self.run.scenario.with_step(ends_with=None, helm_arguments=arguments_by_line)
+        script = self.run.scenario.with_action(ends_with=None, helm_arguments=arguments_by_line)
         workloads = map(self.run.world.initial.store.workloads.get, self.run.subjects)
         _, cluster = apply_all(edits, Pod(), script.cluster)
         if cluster is not script.cluster:

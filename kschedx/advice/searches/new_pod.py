@@ -14,8 +14,8 @@ from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import (
     Cost,
     Edits,
+    FixScope,
     PodEdit,
-    Wording,
     apply_all,
     apply_to_workload,
 )
@@ -27,7 +27,7 @@ from kschedx.advice.searches.pod_remedies import NewPodRemedySearch
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import wording_for
+from kschedx.advice.wording.fixes import scope_for
 from kschedx.advice.wording.joint_fixes import (
     with_result_row,
     with_steps_of_parts,
@@ -83,23 +83,23 @@ class NewPodSearch(FixSearch):
         )
 
     @cached_property
-    def _wording(self) -> Wording:
+    def _scope(self) -> FixScope:
         evidence = self.finding.pending.first_pod.evidence
-        wording = wording_for(evidence.pod, evidence.cluster, new=True)
-        return wording_for_target(wording, self._target, self.finding.applied)
+        scope = scope_for(evidence.pod, evidence.cluster, is_new_pod=True)
+        return scope_for_target(scope, self._target, self.finding.applied)
 
     def propose(self, review: Review) -> list[Fix]:
         scheduler = self.finding.pending.first_pod.scheduler
         search = NewPodRemedySearch(review, scheduler, self.outcomes)
         search.more_pods = self.finding.not_created
-        context = _ForNewPod(self._wording)
+        context = _ForNewPod(self._scope)
         fixes = (replace(fix, context=context) for fix in search.solve())
         return list(map(self._extend_to_other_workloads, fixes))
 
     def _extend_to_other_workloads(self, candidate: Fix) -> Fix:
         """Extend an edit of the template to the other workloads that have the same cause."""
         others = self.finding.with_same_diagnosis
-        if candidate.harm or not (others and candidate.solves_problem):
+        if candidate.veto or not (others and candidate.solves_problem):
             return candidate
         edits_by_target = [(target, self._edits_for(target, candidate)) for target in others]
         edited = [(target, edits) for target, edits in edits_by_target if edits]
@@ -110,7 +110,7 @@ class NewPodSearch(FixSearch):
 
         parts = tuple(self._part_for_workload(target, edits) for target, edits in edited)
         unedited = [target for target, edits in edits_by_target if not edits]
-        context = _ForNewPod(self._wording, parts=parts)
+        context = _ForNewPod(self._scope, parts=parts)
         return _note_unhelped_workloads(replace(candidate, context=context), unedited)
 
     def _edits_for(self, target: Target, candidate: Fix) -> Edits:
@@ -131,7 +131,7 @@ class NewPodSearch(FixSearch):
         cluster = control_plane.initial_state(applied.with_non_workloads).cluster
         if not all(edit.can_be_made_in(cluster) for edit in edits):
             return False
-        _, edited_cluster = apply_all(edits, self._wording.pod, cluster)
+        _, edited_cluster = apply_all(edits, self._scope.pod, cluster)
         scenario = PlainChange(control_plane, edited_cluster.snapshot, applied.scenario.change())
         edited = [(self._target, edits), *others]
         for target, target_edits in edited:
@@ -148,9 +148,9 @@ class NewPodSearch(FixSearch):
         applied = self.finding.applied
         waiting = next(live.pod for live in applied.pods(target) if not live.node)
         cluster = self.finding.pending.first_pod.evidence.cluster
-        wording = wording_for_target(wording_for(waiting, cluster, new=True), target, applied)
-        context = _ForNewPod(wording)
-        name = top_workload(wording.pod, wording.cluster.snapshot).name
+        scope = scope_for_target(scope_for(waiting, cluster, is_new_pod=True), target, applied)
+        context = _ForNewPod(scope)
+        name = top_workload(scope.pod, scope.cluster.snapshot).name
         return name, context.deliver(Fix(edits, context=context))
 
 
@@ -161,8 +161,8 @@ class _ForNewPod(InCluster):
     """The same fix for each other workload with the same cause, by the workload's name."""
 
     def deliver(self, fix: Fix) -> Fix:
-        fix = without_commands_on_pod(with_price(fix, self.wording), self.wording.pod)
-        return with_steps_of_parts(deliver(fix, self.wording), self.parts)
+        fix = without_commands_on_pod(with_price(fix, self.scope), self.scope.pod)
+        return with_steps_of_parts(deliver(fix, self.scope), self.parts)
 
     def describe(self, fix: Fix) -> Fix:
         fix = super().describe(fix)
@@ -196,22 +196,22 @@ def _workload_in_cluster(target: Target, applied: SimulatedApply) -> Workload | 
     return target.before if isinstance(target.before, Workload) else None
 
 
-def wording_for_target(wording: Wording, target: Target, applied: SimulatedApply) -> Wording:
+def scope_for_target(scope: FixScope, target: Target, applied: SimulatedApply) -> FixScope:
     """Return the context for describing the fixes of a target's new pod.
 
     The simulation runs a Job in place of a CronJob, but the user's manifest is the CronJob. So the
-    pod gets that as its owner. For other targets, `wording` is returned as it is.
+    pod gets that as its owner. For other targets, `scope` is returned as it is.
     """
     cron_jobs = applied.plan.manifests.cron_jobs
     cron_job = next((each for each in cron_jobs if ObjectName.of(each) == target.shown_name), None)
     if cron_job is None:
-        return wording
+        return scope
     owner = OwnerReference(
         cron_job.kind_name, cron_job.name, cron_job.metadata.uid, controller=True
     )
-    pod = replace(wording.pod, metadata=replace(wording.pod.metadata, owner_references=(owner,)))
-    cluster = wording.cluster.with_objects([cron_job])
-    return wording_for(pod, cluster, new=True, baseline=wording.baseline)
+    pod = replace(scope.pod, metadata=replace(scope.pod.metadata, owner_references=(owner,)))
+    cluster = scope.cluster.with_objects([cron_job])
+    return scope_for(pod, cluster, is_new_pod=True, baseline=scope.baseline)
 
 
 def without_commands_on_pod(fix: Fix, pod: Pod) -> Fix:

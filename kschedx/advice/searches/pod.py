@@ -37,7 +37,7 @@ from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import describe_fix, wording_for
+from kschedx.advice.wording.fixes import describe_fix, scope_for
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import join_names
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
@@ -120,34 +120,34 @@ class PodSearch(FixSearch):
     def _context(self) -> InCluster:
         evidence = self.evidence
         baseline = evidence.waiting_outcome
-        wording = wording_for(evidence.pod, evidence.cluster, unit=evidence.unit, baseline=baseline)
+        scope = scope_for(evidence.pod, evidence.cluster, unit=evidence.unit, baseline=baseline)
         return _ForWaitingPod(
-            wording, self.outcomes, problem=self.problem, names_victims=self.names_victims
+            scope, self.outcomes, problem=self.problem, names_victims=self.names_victims
         )
 
     def propose(self, review: Review) -> Iterator[Fix]:
         for fix in self._candidates(review):
             context = self._context
             if self.priority_fix and fix.edits == self.priority_fix.edits:
-                context = _ForAskedPriority(context.wording, self.outcomes)
+                context = _ForAskedPriority(context.scope, self.outcomes)
             yield replace(fix, context=context)
 
     def _candidates(self, review: Review) -> Iterator[Fix]:
         search = self._remedy_search(review)
         candidates = search.solve()
-        yield from (fix for fix in candidates if fix.harm)
-        harmless = [fix for fix in candidates if not fix.harm]
+        yield from (fix for fix in candidates if fix.veto)
+        allowed = [fix for fix in candidates if not fix.veto]
         if self.priority_fix:
             # The priority that was asked about replaces any other fix with that kind of edit.
             asked_code = self.priority_fix.codes[0]
-            harmless = [
+            allowed = [
                 self.priority_fix,
-                *(fix for fix in harmless if asked_code not in fix.codes),
+                *(fix for fix in allowed if asked_code not in fix.codes),
             ]
 
-        accepted = list(filter(review.would_show, harmless)) or harmless
+        accepted = list(filter(review.would_show, allowed)) or allowed
         best = min(accepted, key=lambda fix: sort_key(fix, self.problem), default=None)
-        for candidate in harmless:
+        for candidate in allowed:
             yield candidate
             # If even the best fix is not enough, the pod may have a second cause.
             if candidate is best and not (candidate.solves_problem or self.is_second_cause):
@@ -155,8 +155,8 @@ class PodSearch(FixSearch):
                 yield from (fix for fix in follow_ups if fix.edits[0] not in candidate.edits)
 
         # Fields that the snapshot lacks may leave the fixes in doubt.
-        if self.evidence.snapshot.unknown and (harmless or can_search_edits(search)):
-            simulated = list(map(self._context.priced, harmless))
+        if self.evidence.snapshot.unknown and (allowed or can_search_edits(search)):
+            simulated = list(map(self._context.priced, allowed))
             yield from map(Fix.of_manual_step, steps_for_incomplete_input(simulated, self.evidence))
 
     def propose_more(self, review: Review, known: Sequence[Fix]) -> list[Fix]:
@@ -185,10 +185,10 @@ class PodSearch(FixSearch):
             key for fix in fixes.items for key in (*fix.trial.evicts, *_deleted_pods(fix))
         }
         offered = {fix.edits for fix in fixes.items}
-        harmful = fixes.avoid if self.all_fixes else fixes.avoid[:_MAX_WARNINGS]
+        vetoed = fixes.avoid if self.all_fixes else fixes.avoid[:_MAX_WARNINGS]
         avoid = [
             fix
-            for fix in harmful
+            for fix in vetoed
             if fix.edits not in offered and removed_pods.isdisjoint(_deleted_pods(fix))
         ]
         fixes = replace(fixes, shows_all=self.all_fixes).with_check_if_empty(
@@ -212,8 +212,8 @@ class PodSearch(FixSearch):
             return
         search = PodSearch(investigate(evidence), self.scheduler, is_second_cause=True)
         candidates = search.propose(Review(FIX_RULES, search.problem))
-        harmless = [fix for fix in candidates if not fix.harm]
-        if best := min(harmless, key=lambda fix: sort_key(fix, search.problem), default=None):
+        allowed = [fix for fix in candidates if not fix.veto]
+        if best := min(allowed, key=lambda fix: sort_key(fix, search.problem), default=None):
             if not best.manual_step:
                 best = self._tested_after_repair(best).with_steps(()).in_doubt()
             yield replace(best, relation=Relation.FOLLOW_UP)
@@ -256,8 +256,8 @@ class _ForWaitingPod(InCluster, kw_only=True):
     def describe(self, fix: Fix) -> Fix:
         if outranks_displacers(fix, self.problem):
             fix = fix.with_rows(KEEPS_PLACE)
-        if self.names_victims and fix.outcome and not fix.harm:
-            fix = fix.with_rows(*eviction_rows(fix.outcome, self.wording))
+        if self.names_victims and fix.outcome and not fix.veto:
+            fix = fix.with_rows(*eviction_rows(fix.outcome, self.scope))
         return super().describe(fix.with_rows(*self._usage_check_rows(fix)))
 
     def _usage_check_rows(self, fix: Fix) -> Iterator[Row]:
@@ -270,7 +270,7 @@ class _ForWaitingPod(InCluster, kw_only=True):
         resources = sorted({edit.resource for edit in cuts}.intersection(MEASURED_RESOURCES))
         if resources and fix.outcome and fix.outcome.ready_before:
             check = checks.peak_use(
-                self.wording.pod, join_names(resources), self.wording.cluster.snapshot
+                self.scope.pod, join_names(resources), self.scope.cluster.snapshot
             )
             yield from (row.as_detail() for row in check.rows)
 
@@ -279,7 +279,7 @@ class _ForAskedPriority(InCluster):
     """The context of the priority that `preempt` is about, which has all its harm named."""
 
     def describe(self, fix: Fix) -> Fix:
-        return describe_fix(fix, wording_for(self.wording.pod, self.wording.cluster))
+        return describe_fix(fix, scope_for(self.scope.pod, self.scope.cluster))
 
 
 def _deleted_pods(fix: Fix) -> Iterator[str]:

@@ -133,11 +133,11 @@ class PodRemedySearch(RemedySearch):
             candidate = self.tested(candidate)
         else:
             candidate = self.outcomes.with_least_amounts(candidate, self.pod)
-        return candidate.with_harm(forbidden_reason(candidate.edits, self.pod, self.cluster))
+        return candidate.with_veto(forbidden_reason(candidate.edits, self.pod, self.cluster))
 
     def _gets_further_than_waiting(self, fix: Fix) -> bool:
         """Return whether a harmless partial fix gets more pods Ready than doing nothing does."""
-        if not (fix.is_partial and fix.outcome) or fix.harm or fix.edits[0].scales_to:
+        if not (fix.is_partial and fix.outcome) or fix.veto or fix.edits[0].scales_to:
             return False  # a fix that scales a workload counts only if it is complete
         without_fix = self.outcome(())
         return without_fix is not None and fix.outcome.ready > without_fix.ready
@@ -146,7 +146,7 @@ class PodRemedySearch(RemedySearch):
         """Add the candidate to the fixes, unless they have the same edits already."""
         # The same edits may be kept both as harmful and as harmless: undoing the change that is
         # to blame is harmless, even if that edit does harm otherwise.
-        comparable = (fix for fix in self.fixes if bool(fix.harm) == bool(candidate.harm))
+        comparable = (fix for fix in self.fixes if bool(fix.veto) == bool(candidate.veto))
         if all(candidate.edits != fix.edits for fix in comparable):
             adapted = adapt_to_autoscaler(candidate, self._evidence.scale_up)
             # A higher minimum comes with a resize, which may add more nodes than the pods need.

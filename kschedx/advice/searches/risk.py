@@ -49,7 +49,7 @@ from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits
-from kschedx.advice.wording.fixes import wording_for
+from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import cached_property, field, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.detection.result import ChangeResult
@@ -123,7 +123,7 @@ class ChangeSearch(FixSearch):
             for goal in islice(merge_goals_by_cause(self.goals), _MAX_GOALS):
                 review.problem = _problem_for_rules(goal)
                 candidates = self._candidates_for_goal(goal, review)
-                if all(fix.harm for fix in candidates):
+                if all(fix.veto for fix in candidates):
                     fallbacks = fallbacks or candidates  # they become "Do not ..." warnings
                 elif _addresses_risk(goal, self.risk):
                     self._searched_goals[:] = [goal]
@@ -142,11 +142,11 @@ class ChangeSearch(FixSearch):
         self._searched_goals.append(goal)
         solved = solve_goal(goal, review)
         stuck = goal.rollout
-        harmless = [_in_context(fix, goal) for fix in solved if not fix.harm]
-        harmless = [fix.with_rows(*repeated_gap_rows(goal)) for fix in harmless]
+        allowed = [_in_context(fix, goal) for fix in solved if not fix.veto]
+        allowed = [fix.with_rows(*repeated_gap_rows(goal)) for fix in allowed]
         if stuck is not None and goal.risk.code is not RiskCode.HELD:
-            harmless += (_in_context(fix, goal) for fix in pass_dead_nodes(goal))
-            harmless += advice_for_rollout(stuck, [fix for fix in solved if not fix.harm])
+            allowed += (_in_context(fix, goal) for fix in pass_dead_nodes(goal))
+            allowed += advice_for_rollout(stuck, [fix for fix in solved if not fix.veto])
             rollouts = self.result.rollouts if self.result else ()
             # Only a rollout that has already begun in the cluster can be rolled back.
             can_roll_back = any(
@@ -154,10 +154,10 @@ class ChangeSearch(FixSearch):
                 for rollout in rollouts
             )
             if can_roll_back:
-                harmless += rollback_for_stuck_rollout(stuck)
+                allowed += rollback_for_stuck_rollout(stuck)
         return [
-            *advice_for_drain(goal, harmless),
-            *(_as_warning(fix, goal) for fix in solved if fix.harm),
+            *advice_for_drain(goal, allowed),
+            *(_as_warning(fix, goal) for fix in solved if fix.veto),
         ]
 
     def _fallback_candidates(self, review: Review) -> Iterator[Fix]:
@@ -213,8 +213,8 @@ def _in_context(fix: Fix, goal: GoalSearch) -> Fix:
 def _as_warning(fix: Fix, goal: GoalSearch) -> Fix:
     """Return a harmful fix with a context that describes it."""
     # For a rollout, names omit the pod's namespace. Otherwise they are written in full.
-    wording = wording_for(goal.pod(), goal.cluster, None if goal.rollout else "")
-    return replace(fix, context=InCluster(wording))
+    scope = scope_for(goal.pod(), goal.cluster, None if goal.rollout else "")
+    return replace(fix, context=InCluster(scope))
 
 
 def _has_plain_edits(fix: Fix) -> bool:

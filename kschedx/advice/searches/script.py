@@ -57,11 +57,11 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     `result` is the script's assessment, and `run` its simulation. `wants_all` says whether to
     search also for the fixes that only --details shows.
     """
-    script = run.scenario.with_step(ends_with=None)
+    script = run.scenario.with_action(ends_with=None)
     options = replace(result.options, undo=False, max_explained_losses=0, lists_obstacles=False)
 
     def reassess(corrections: Sequence[FieldCorrection], in_all_orders: bool) -> ChangeResult:  # noqa: FBT001
-        scenario = script.with_step(corrections=corrections)
+        scenario = script.with_action(corrections=corrections)
         return assess(scenario, options if in_all_orders else replace(options, **_QUICK_OPTIONS))
 
     def reassess_in(cluster: Snapshot) -> ChangeResult:

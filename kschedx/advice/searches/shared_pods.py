@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from kschedx.advice.edits.edit import PodEdit, Wording, apply_all
+from kschedx.advice.edits.edit import FixScope, PodEdit, apply_all
 from kschedx.advice.edits.resources import LowerAmount
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import FixSearch
@@ -23,7 +23,7 @@ from kschedx.advice.trial import Proof
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import wording_for
+from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import format_count
 from kschedx.base.work import MAX_EXTRA_WORK
@@ -56,7 +56,7 @@ class SharedPodsSearch(FixSearch):
 
     @cached_property
     def _context(self) -> InCluster:
-        return InCluster(wording_for(self.pods[0], self.cluster, namespace=""))  # full names
+        return InCluster(scope_for(self.pods[0], self.cluster, namespace=""))  # full names
 
     def propose(self, review: Review) -> Iterator[Fix]:
         views = [self.cluster.waiting[pod.key] for pod in self.pods]
@@ -146,7 +146,7 @@ def for_all_workloads(
         result_row(f"{prefix}{describe_scheduled_pods(outcome)}"),
         *(dip.row for dip in fix.trial.price.dips if dip.has_row),
         *(Row(Label.HARM, text) for text in fix.trial.price.drawbacks),
-        *eviction_rows(outcome, Wording(cluster, "", pods[0])),
+        *eviction_rows(outcome, FixScope(cluster, "", pods[0])),
     )
     falls_short = outcome.placed < outcome.waiting
     # The fix's outcome and its test of the next rollout were only for the first workload.

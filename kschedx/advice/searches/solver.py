@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator
 
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import FixSearch
 from kschedx.advice.trials.in_cluster import InCluster
@@ -15,9 +15,9 @@ class SolverSearch(FixSearch):
 
     solve: Callable[[Review], Iterable[Fix]]
     """The function that yields the candidates. The `Review` tells it which would be dropped."""
-    wording: Wording
+    scope: FixScope
     """The pod and its cluster."""
 
     def propose(self, review: Review) -> Iterator[Fix]:
-        context = InCluster(self.wording)
+        context = InCluster(self.scope)
         return (replace(fix, context=context) for fix in self.solve(review))

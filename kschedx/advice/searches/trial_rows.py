@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.availability import SetScalerLimits
-from kschedx.advice.edits.edit import PodEdit, Wording
+from kschedx.advice.edits.edit import FixScope, PodEdit
 from kschedx.advice.fix import Fix
 from kschedx.advice.prices import estimate_restart
 from kschedx.advice.problem import is_in_rollout
@@ -64,7 +64,7 @@ def result_rows(tried: SimulatedEdits) -> Iterator[Row]:
         text += f", and {format_count(helped, 'more workload')} {verb} helped"
     yield result_row(text)
     if placed := tried.outcome.others_placed:
-        yield Row(Label.RESULT, f"also schedules {join_few_names(placed)}", is_replayed=True)
+        yield Row(Label.RESULT, f"also schedules {join_few_names(placed)}", is_computed=True)
     if not_helped:
         yield Row(
             Label.NOTE,
@@ -96,7 +96,7 @@ def _describe_result(tried: SimulatedEdits) -> str:
     )
 
 
-def with_harm_by_workload(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Fix:
+def with_harm_by_workload(fix: Fix, tried: SimulatedEdits, scope: FixScope) -> Fix:
     """Return the fix with rows on the risks that it adds, and one line for each workload's pods.
 
     The fix's own rollout may take a workload's pods, and the change too. The worse one is named.
@@ -104,7 +104,7 @@ def with_harm_by_workload(fix: Fix, tried: SimulatedEdits, wording: Wording) -> 
     added = _added_risks(tried)
     dips = []
     for dip in fix.trial.price.dips:
-        own = (risk for risk in added if risk.effect and _is_about(dip, risk.effect, wording))
+        own = (risk for risk in added if risk.effect and _is_about(dip, risk.effect, scope))
         risk = next((risk for risk in own if risk.code in _LOSSES_OF_PODS), None)
         if risk is None or risk.effect is None:
             dips.append(dip)
@@ -126,8 +126,8 @@ def _drops_beyond_evictions(effect: Effect) -> bool:
     return effect.before - effect.lowest.min > effect.evicted.max
 
 
-def _is_about(dip: Dip, effect: Effect, wording: Wording) -> bool:
-    return dip.workload == Dip.in_rollout_of(effect, wording).workload
+def _is_about(dip: Dip, effect: Effect, scope: FixScope) -> bool:
+    return dip.workload == Dip.in_rollout_of(effect, scope).workload
 
 
 def added_harm_rows(
@@ -202,10 +202,10 @@ def _risk_rows(added: list[Risk], tried: SimulatedEdits) -> Iterator[Row]:
     if hidden_count > 0:
         clauses[_MAX_HARM_ROWS - 1] += f", and it adds {format_count(hidden_count, 'more risk')}"
     for index, clause in enumerate(clauses):
-        yield Row(Label.HARM, clause, is_detail=index >= _MAX_HARM_ROWS, is_replayed=True)
+        yield Row(Label.HARM, clause, is_detail=index >= _MAX_HARM_ROWS, is_computed=True)
 
 
-def early_rollout_rows(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Iterator[Row]:
+def early_rollout_rows(fix: Fix, tried: SimulatedEdits, scope: FixScope) -> Iterator[Row]:
     """Yield rows on the rollout that a fix starts if it patches a template before the change.
 
     The printed patch does not wait for that change. The drop in Ready pods is that of the fix's
@@ -220,13 +220,13 @@ def early_rollout_rows(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Ite
     has_own_rollout = stored.templates != changed.templates
     if not has_own_rollout and is_in_rollout(stored, cluster.snapshot):
         return  # the patch only redirects a rollout that is under way
-    restart = estimate_restart(fix.edits, replace(wording, cluster=cluster))
+    restart = estimate_restart(fix.edits, replace(scope, cluster=cluster))
     if not restart.starts_rollout:
         return
     dip = restart.dip
     if (effects := fix.trial.before_change) is not None:
         own = (effect for effect in effects if effect.owner == tried.owner and effect.dips)
-        dip = next((Dip.in_rollout_of(effect, wording) for effect in own), None)
+        dip = next((Dip.in_rollout_of(effect, scope) for effect in own), None)
     yield Row(Label.HARM, "the patch starts a rollout at once, before your change")
     has_own_row = not (tried.goal.rollout or tried.goal.drain) and any(
         risk.code in _LOSSES_OF_PODS and risk.effect and risk.effect.owner == tried.owner
@@ -243,11 +243,11 @@ def early_rollout_rows(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Ite
     others = [
         effect for effect in effects or () if effect.is_bystander and effect.owner not in named
     ]
-    yield from loss_rows(others, wording, prefix="in that rollout, ")
+    yield from loss_rows(others, scope, prefix="in that rollout, ")
 
 
 def _is_remainder_of_loss(risk: Risk, goal: GoalSearch) -> bool:
-    """Return whether a risk is a temporary outage that remains of a lasting loss of pods.
+    """Return whether a risk is a temporary outage that remains of a permanent loss of pods.
 
     The workload loses pods without the fix. If the outage is no deeper, the fix adds no harm.
     """

@@ -29,7 +29,7 @@ from kschedx.advice.edits.drains import (
     OrderNodes,
     SetOperatorField,
 )
-from kschedx.advice.edits.edit import Edits, PodEdit, Step, Wording, apply_to_workload
+from kschedx.advice.edits.edit import Edits, FixScope, PodEdit, Step, apply_to_workload
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, waiting_step
 from kschedx.advice.edits.moves import HoldPods, MovePod
 from kschedx.advice.edits.resources import LowerRequest
@@ -50,7 +50,7 @@ from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
 from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
-from kschedx.advice.wording.fixes import describe_fix, wording_for
+from kschedx.advice.wording.fixes import describe_fix, scope_for
 from kschedx.advice.wording.joint_fixes import with_steps_of_parts
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import join_names
@@ -112,10 +112,10 @@ class WithChange(FixContext):
             if self._is_in_manifest or _is_undone_by_change(fix, goal):
                 fix = fix.for_manifests()  # a patch would be useless, so show a diff
         if goal.drain or goal.rollout:
-            return with_price(fix, self._wording)
+            return with_price(fix, self._scope)
 
         # Without an outcome, `with_price` estimates the dip in Ready pods from the strategy.
-        priced = with_price(fix.with_trial(outcome=None), self._wording)
+        priced = with_price(fix.with_trial(outcome=None), self._scope)
         still_at_risk = sum(risk.code is goal.risk.code for risk in tried.risks)
         priced = priced.with_price(dips=self._dips_with_change(priced.trial.price.dips))
         return priced.with_trial(outcome=fix.outcome, still_at_risk=still_at_risk)
@@ -125,7 +125,7 @@ class WithChange(FixContext):
 
     def _deliver_for_own_workload(self, fix: Fix) -> Fix:
         goal = self.tried.goal
-        fix = deliver(fix, self._wording)
+        fix = deliver(fix, self._scope)
         if goal.blockers is not None:
             return with_drain_commands(_in_working_order(fix), goal.blockers.stuck)
         if goal.rollout is not None:
@@ -240,7 +240,7 @@ class WithChange(FixContext):
         tried = self.tried
         goal = self.tried.goal
         if goal.blockers is not None:  # a blocked drain
-            fix = describe_fix(_with_duration(candidate, tried), self._wording)
+            fix = describe_fix(_with_duration(candidate, tried), self._scope)
             return fix.with_rows(*added_harm_rows(tried, _RISKS_IN_OUTCOME))
 
         if goal.rollout is not None:  # a stuck rollout
@@ -262,17 +262,17 @@ class WithChange(FixContext):
         # Any other risk has its own row on the result. So the outcome is withheld from
         # `describe_fix`, which would add the usual one.
         candidate = with_harm_by_workload(
-            candidate.with_rows(*result_rows(tried)), tried, self._wording
+            candidate.with_rows(*result_rows(tried)), tried, self._scope
         )
         fix = self._describe(candidate.with_trial(outcome=None, nodes=()))
         return replace(fix, trial=candidate.trial)
 
     def _describe(self, candidate: Fix) -> Fix:
         """Return the candidate with its text, and with the rollout that its patch starts early."""
-        fix = describe_fix(candidate, self._wording)
-        if not self._wording.new:
+        fix = describe_fix(candidate, self._scope)
+        if not self._scope.is_new_pod:
             return fix  # its rows already have the rollout, since the change starts none
-        return fix.with_rows(*early_rollout_rows(fix, self.tried, self._wording))
+        return fix.with_rows(*early_rollout_rows(fix, self.tried, self._scope))
 
     @property
     def _edits(self) -> Edits:
@@ -348,22 +348,22 @@ class WithChange(FixContext):
         return cluster.with_objects(goal.written_limits) if edits_written_limit else cluster
 
     @cached_property
-    def _wording(self) -> Wording:
+    def _scope(self) -> FixScope:
         """The context in which the fix is described. With the namespace "", names are in full."""
         tried = self.tried
         goal = self.tried.goal
         if goal.drain is not None:
-            return wording_for(self._pod, goal.cluster, "", baseline=_drain_baseline(tried))
+            return scope_for(self._pod, goal.cluster, "", baseline=_drain_baseline(tried))
         if (stuck := goal.rollout) is None:
             is_written = tried.owner in goal.run.world.subjects
-            return wording_for(self._pod, self._cluster, "", new=is_written)
-        return wording_for(
+            return scope_for(self._pod, self._cluster, "", is_new_pod=is_written)
+        return scope_for(
             self._pod,
             self._cluster,
-            new=True,
+            is_new_pod=True,
             baseline=goal.without_edits.outcome,
-            several_sets=len(self._pod_groups) > 1,
-            planned=self._corrects_change
+            changes_several_sets=len(self._pod_groups) > 1,
+            corrects_planned_change=self._corrects_change
             and bool(stuck.worst.item.named_pods)
             and stuck.changes_workload,
         )
@@ -539,7 +539,7 @@ def _pod_for_steps(stuck: StuckRollout, edits: Edits) -> Pod:
 
     That is `stuck.pod`, unless only a new pod from the template has the fields that are edited.
     """
-    item = stuck.worst.rollout.steps[-1]
+    item = stuck.worst.rollout.versions[-1]
     live = stuck.worst.stuck_pod
     if live is None or _edits_change_pod(edits, stuck.pod):
         return stuck.pod
@@ -551,7 +551,7 @@ def _pod_for_steps(stuck: StuckRollout, edits: Edits) -> Pod:
 
 def _edited_pod_groups(stuck: StuckRollout, edits: Edits) -> dict[str, Pod]:
     """Return one pod of each group of an operator's pods that the edits change, by controller."""
-    item = stuck.worst.rollout.steps[-1]
+    item = stuck.worst.rollout.versions[-1]
     pod_by_controller = dict[str, Pod]()
     for named in item.named_pods:
         pod = pod_from_template(named.template, item, item.name, {}, "")

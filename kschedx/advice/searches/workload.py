@@ -18,7 +18,7 @@ from kschedx.advice.remedies.diagnosis_steps.simulated import simulated_step
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import wording_for
+from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import cached_property, replace
 from kschedx.diagnosis.diagnoses.workloads.dead_nodes import HeldByDeadNode
 from kschedx.diagnosis.diagnoses.workloads.refusals import Refused
@@ -111,8 +111,8 @@ class WorkloadSearch(FixSearch):
 
             solver = RefusalSolver(workload, evidence.snapshot, self._plane)
             solved = solver.solve(review, self.investigation)
-            wording = solver.wording(new=False)
-            candidates = list(map(InCluster(wording, self._outcomes).priced, solved))
+            scope = solver.scope(is_new_pod=False)
+            candidates = list(map(InCluster(scope, self._outcomes).priced, solved))
             may_roll_back = isinstance(diagnosis, Refused)
         elif isinstance(diagnosis, SelectsNoNode) and isinstance(workload, Workload):
             candidates = self._simulated(manual, _new_pod_of(workload))
@@ -144,12 +144,12 @@ class WorkloadSearch(FixSearch):
         fix = self._outcomes.tested(Fix((edit,)), pod) if edit else None
         if fix is None or not fix.solves_problem:
             return []
-        wording = wording_for(pod, self.investigation.evidence.cluster)
-        return [InCluster(wording, self._outcomes).priced(fix)]
+        scope = scope_for(pod, self.investigation.evidence.cluster)
+        return [InCluster(scope, self._outcomes).priced(fix)]
 
     def _simulated(self, manual: list[Fix], pod: Pod) -> list[Fix]:
         """Return the manual steps, those with edits simulated for the workload of `pod`."""
-        context = InCluster(wording_for(pod, self.investigation.evidence.cluster), self._outcomes)
+        context = InCluster(scope_for(pod, self.investigation.evidence.cluster), self._outcomes)
         fixes = (simulated_step(fix, pod, self._outcomes) for fix in manual)
         return [context.priced(fix) if fix.is_simulated else fix for fix in fixes]
 
@@ -166,7 +166,7 @@ class WorkloadSearch(FixSearch):
             and step
             and any(edit.corrects_misspelling or edit.changes_strategy for edit in step.edits)
         ):
-            return InCluster(wording_for(pod, evidence.cluster)).priced(candidate)
+            return InCluster(scope_for(pod, evidence.cluster)).priced(candidate)
         return candidate
 
     def _rollback(self, workload: Rollable, manual: Sequence[Fix]) -> Fix | None:
@@ -206,7 +206,7 @@ class WorkloadSearch(FixSearch):
         # The earlier revision of a DaemonSet may select no node either.
         if fix is None or (fix.outcome and not fix.outcome.wanted):
             return None
-        return InCluster(wording_for(pod, cluster), self._outcomes).priced(fix)
+        return InCluster(scope_for(pod, cluster), self._outcomes).priced(fix)
 
 
 def _new_pod_of(workload: Workload) -> Pod:

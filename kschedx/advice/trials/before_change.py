@@ -67,7 +67,7 @@ def _change_after(run: CommandsRun, tried: SimulatedEdits) -> Scenario:
     commands = run.runs[0]
     if script := as_script_run(goal.run):
         # In one script, the API server still knows who has set each field.
-        whole = script.scenario.with_step(ends_with=None)
+        whole = script.scenario.with_action(ends_with=None)
         return whole.preceded_by(commands.scenario, PAUSE_SECONDS)
     # A planned rollout holds its whole workload, which has to keep the edits.
     scenario = (goal.run if goal.drain else tried.simulated_part).scenario

@@ -231,7 +231,7 @@ class GoalSearch(RiskOfChange):
             fix = replace(fix, other_workload=tried.owner)
         # The edits of a proposal with a `source_fix` are already known to be harmless.
         unchecked_edits = () if model else edits
-        return fix.with_harm(
+        return fix.with_veto(
             forbidden_reason(unchecked_edits, self.pod(proposed.owner), self.cluster)
         )
 

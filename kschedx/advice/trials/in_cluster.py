@@ -1,7 +1,7 @@
 """The context of the fixes that are made in the cluster as it is, as for `kschedx why`."""
 
 from kschedx.advice.deliver import deliver
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.fix import Fix, FixContext, Relation
 from kschedx.advice.prices import with_price
 from kschedx.advice.repetition import Repetition
@@ -14,35 +14,35 @@ from kschedx.rows.outcomes import Dip
 class InCluster(FixContext):
     """The fixes edit one pod's workload, or the cluster around it."""
 
-    wording: Wording
+    scope: FixScope
     """The pod and its cluster."""
     outcomes: OutcomeSimulator | None = None
     """The simulator of that cluster; None if the fixes get no further simulation."""
 
     def deliver(self, fix: Fix) -> Fix:
-        return deliver(with_price(fix, self.wording), self.wording)
+        return deliver(with_price(fix, self.scope), self.scope)
 
     def assess(self, fix: Fix) -> Fix:
         # A follow-up works only after the fix before it, and pasted output has no controllers.
         stands_alone = fix.is_simulated and fix.relation is not Relation.FOLLOW_UP
-        if self.outcomes is None or not stands_alone or self.wording.cluster.snapshot.unknown:
+        if self.outcomes is None or not stands_alone or self.scope.cluster.snapshot.unknown:
             return fix
-        tested = self.outcomes.assessed(fix, self.wording.pod)
+        tested = self.outcomes.assessed(fix, self.scope.pod)
         outcome = tested.outcome
         if outcome is None or outcome is fix.outcome:
             return tested
-        dips = tuple(Dip.all_of(outcome, self.wording, self.wording.baseline))
-        return with_price(tested.with_price(dips=dips), self.wording)
+        dips = tuple(Dip.all_of(outcome, self.scope, self.scope.baseline))
+        return with_price(tested.with_price(dips=dips), self.scope)
 
     def repeat(self, fix: Fix) -> Repetition | None:
-        return self.outcomes.repeat(fix.edits, self.wording.pod) if self.outcomes else None
+        return self.outcomes.repeat(fix.edits, self.scope.pod) if self.outcomes else None
 
     def describe(self, fix: Fix) -> Fix:
-        return describe_fix(fix, self.wording)
+        return describe_fix(fix, self.scope)
 
     def priced(self, fix: Fix) -> Fix:
         """Return the fix in this context, and with the price by which it is compared with others.
 
         A harmful fix is never offered, and so needs no price.
         """
-        return replace(fix if fix.harm else with_price(fix, self.wording), context=self)
+        return replace(fix if fix.veto else with_price(fix, self.scope), context=self)

@@ -54,7 +54,7 @@ def repeat_drain(tried: SimulatedEdits, owners: Collection[Owner]) -> Repetition
     for node in filter(None, nodes[:_MAX_DRAINS]):
         plan = Maintenance(control_plane, world.snapshot, (node,), _OPTIONS)
         result = result.continue_with(Drain(plan))
-        drain = SimulatedMaintenance.of(plan, result, cast("DrainEnd", result.step_results[-1]))
+        drain = SimulatedMaintenance.of(plan, result, cast("DrainEnd", result.action_results[-1]))
         for blocked in drain.blocked:
             owner = world.store.workload_of(blocked.pod)
             # If some pod's scheduling could not be checked, the block may depend on that.

@@ -101,7 +101,7 @@ class RemedySearch(ABC):
 
     def has_fix(self, code: str) -> bool:
         """Return whether a complete, harmless fix has an edit with this code, like "add-node"."""
-        return any(fix.solves_problem and not fix.harm and code in fix.codes for fix in self.fixes)
+        return any(fix.solves_problem and not fix.veto and code in fix.codes for fix in self.fixes)
 
     def note_failure(self, code: str, message: str, reason: str) -> None:  # noqa: B027
         """Record why an edit is impossible. By default, do nothing: only a rollout reports that."""
@@ -118,7 +118,7 @@ def add_to_fixes(candidate: Fix, fixes: list[Fix]) -> None:
     """
     for index, fix in enumerate(fixes):
         step = fix.manual_step
-        if step is None or not step.edits or candidate.harm:
+        if step is None or not step.edits or candidate.veto:
             continue
         if candidate.edits[: len(step.edits)] == step.edits:
             fixes[index] = replace(

@@ -80,7 +80,7 @@ def highest_request_rows(
         return
     above_limit = (replace(cut, after=low + step), *deletions)
     victims = _new_victims(outcome_of(edits), outcome_of(above_limit))
-    yield Row(Label.NOTE, _describe_limit(cut, low, victims), is_replayed=True)
+    yield Row(Label.NOTE, _describe_limit(cut, low, victims), is_computed=True)
 
 
 def _new_victims(with_fix: Outcome | None, above_limit: Outcome | None) -> list[str]:

@@ -77,7 +77,7 @@ class Solver(Generic[T]):
         """Test the proposed edits, and return a fix if they work.
 
         Otherwise, return an extended proposal to test next, or None to give up. If the fix must not
-        be made, its `harm` has the reason, from the rules in `kschedx.advice.harm`.
+        be made, its `veto` has the reason, from the rules in `kschedx.advice.harm`.
         """
         raise NotImplementedError
 
@@ -117,7 +117,7 @@ def search(
     the fixes of an earlier search. They count toward the limits, and are not returned.
     """
     fixes = list(known)
-    harmful_fixes: list[Fix] = []
+    vetoed_fixes: list[Fix] = []
     card_fixes: list[Fix] = []
     # The block ends early, with the fixes so far, if it uses up its allowance of work.
     with Allowance(SearchKind.FIXES) as allowance:
@@ -133,13 +133,13 @@ def search(
             # The result is either a fix, or the rule by which the proposal loses.
             result: Fix | FixRule = NO_PLACE
             if not limits.only_shown or would_be_shown(untested.remedy_kind, card_fixes):
-                result = _replayed(
+                result = _test_proposal(
                     solver, replace(proposed, is_alternative=is_solved), limits, fixes, review
                 )
             if isinstance(result, FixRule):
                 review.reject(untested, result)
             else:
-                kept = harmful_fixes if result.harm else fixes
+                kept = vetoed_fixes if result.veto else fixes
                 if _is_redundant(result, kept, limits):
                     review.reject(result, NO_BETTER)
                 else:
@@ -154,10 +154,10 @@ def search(
                     1 if Side.CLUSTER in sides else _PATIENCE_FOR_CLUSTER_FIX
                 )
     review.limit_hit |= allowance.ran_out
-    return [*fixes[len(known) :], *harmful_fixes]
+    return [*fixes[len(known) :], *vetoed_fixes]
 
 
-def _replayed(
+def _test_proposal(
     solver: Solver[T], proposed: T, limits: SearchLimits, fixes: Sequence[Fix], review: Review
 ) -> Fix | FixRule:
     """Test a proposal and its extensions. Return the fix that works, or the rule against it."""
@@ -185,7 +185,7 @@ def _is_redundant(fix: Fix, kept: Sequence[Fix], limits: SearchLimits) -> bool:
     if limits.max_per_kind is None:
         return any(set(other.edits) == set(fix.edits) for other in kept)
     same_kind = _count_same_kind(fix.edits, kept)
-    if fix.harm:
+    if fix.veto:
         return same_kind > 0
     return same_kind >= limits.max_per_kind or any(_makes_unnecessary(other, fix) for other in kept)
 

@@ -2,8 +2,8 @@
 
 The action is one sentence, such as "Lower the cpu request of Deployment web". The rows below it
 have labels such as Result, Harm and Note. A fix consists of edits, and a step is the instruction
-for making one edit. `Wording` is the context for the words: the pod, the cluster, and the namespace
-that names omit. Its `new` is true if the pod does not exist yet.
+for making one edit. `FixScope` is the context for the words: the pod, the cluster, and the
+namespace that names omit. Its `new` is true if the pod does not exist yet.
 """
 
 from collections.abc import Iterator
@@ -16,8 +16,8 @@ from kschedx.advice.edits.added_nodes import AddNode, is_new_node
 from kschedx.advice.edits.drains import RestartElsewhere
 from kschedx.advice.edits.edit import (
     Edits,
+    FixScope,
     PodEdit,
-    Wording,
 )
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.moves import move_rows
@@ -37,26 +37,26 @@ from kschedx.rows.evictions import restart_group_clause
 from kschedx.rows.row import Label, Row, not_simulated_row, result_row
 
 
-def wording_for(
+def scope_for(
     pod: Pod, cluster: ClusterView, namespace: str | None = None, **options: Any
-) -> Wording:
+) -> FixScope:
     """Return the context for describing the fixes of a pod.
 
-    Names omit `namespace`, which is the pod's by default. `options` are more fields of `Wording`.
+    Names omit `namespace`, which is the pod's by default. `options` are more fields of `FixScope`.
     """
     if namespace is None:
         namespace = pod.namespace
     source = _source_of_spec(pod, cluster.snapshot, namespace)
-    return Wording(cluster, namespace, pod, source, **options)
+    return FixScope(cluster, namespace, pod, source, **options)
 
 
-def describe_fix(fix: Fix, wording: Wording) -> Fix:
+def describe_fix(fix: Fix, scope: FixScope) -> Fix:
     """Return a delivered fix with its action and its rows; a harmful one as a warning."""
-    if fix.harm:
-        return fix.with_description(_warning(fix, wording))
+    if fix.veto:
+        return fix.with_description(_warning(fix, scope))
     step = fix.manual_step
-    fix = _describe_manual_step(fix, step, wording) if step else _describe_edits(fix, wording)
-    return _with_group_harm(fix, wording)
+    fix = _describe_manual_step(fix, step, scope) if step else _describe_edits(fix, scope)
+    return _with_group_harm(fix, scope)
 
 
 def _source_of_spec(pod: Pod, snapshot: Snapshot, namespace: str) -> OperatorResource | str:
@@ -70,59 +70,57 @@ def _source_of_spec(pod: Pod, snapshot: Snapshot, namespace: str) -> OperatorRes
     return top_workload_name(pod, snapshot, namespace)
 
 
-def _describe_edits(fix: Fix, wording: Wording) -> Fix:
+def _describe_edits(fix: Fix, scope: FixScope) -> Fix:
     # If the pod is yet to be made from a new template, the edits cause no restart of their own.
-    restart = RestartPrice() if wording.new else estimate_restart(fix.edits, wording)
-    action, action_notes = _describe_action(fix, wording)
-    effect_rows = tuple(_effect_rows(fix, wording, restart))
+    restart = RestartPrice() if scope.is_new_pod else estimate_restart(fix.edits, scope)
+    action, action_notes = _describe_action(fix, scope)
+    effect_rows = tuple(_effect_rows(fix, scope, restart))
     # The rows on the outcome of a drain already include the moved pods.
     effect_texts = {row.text for row in effect_rows}
     rows = (
         *effect_rows,
-        *(row for row in move_rows(fix.edits, wording) if row.text not in effect_texts),
-        *(Row(Label.HARM, text) for text in prices_of(fix.edits, wording.pod, wording.cluster)),
+        *(row for row in move_rows(fix.edits, scope) if row.text not in effect_texts),
+        *(Row(Label.HARM, text) for text in prices_of(fix.edits, scope.pod, scope.cluster)),
         *action_notes,
         *(fix.source_step.notes if fix.source_step else ()),
-        *_edit_rows(fix, wording),
-        *_update_policy_rows(fix, wording),
+        *_edit_rows(fix, scope),
+        *_update_policy_rows(fix, scope),
         *fix.delivery.rows,
     )
     return fix.with_description(action, rows)
 
 
-def _edit_rows(fix: Fix, wording: Wording) -> list[Row]:
+def _edit_rows(fix: Fix, scope: FixScope) -> list[Row]:
     """Return the rows of the edits, each once. Several edits may need the same people's consent."""
     rows: dict[tuple[Label, str], Row] = {}
     for edit in fix.edits:
-        for row in edit.rows(wording):
+        for row in edit.rows(scope):
             if rows.setdefault((row.label, row.text), row).is_detail:
                 rows[row.label, row.text] = row
     return list(rows.values())
 
 
-def _update_policy_rows(fix: Fix, wording: Wording) -> Iterator[Row]:
+def _update_policy_rows(fix: Fix, scope: FixScope) -> Iterator[Row]:
     """Yield a row if the patch of a template also changes how its pods are updated."""
     changes_template = any(isinstance(edit, PodEdit) for edit in fix.edits)
-    workload = template_owner(wording.pod, wording.cluster.snapshot) if changes_template else None
+    workload = template_owner(scope.pod, scope.cluster.snapshot) if changes_template else None
     # OpenKruise's policy InPlaceOnly forbids most changes of the template.
     if workload is not None and workload.allowing_recreation() != workload:
         note = "also changes InPlaceOnly to InPlaceIfPossible, so that pods can be recreated"
         yield Row(Label.NOTE, note)
 
 
-def _with_group_harm(fix: Fix, wording: Wording) -> Fix:
+def _with_group_harm(fix: Fix, scope: FixScope) -> Fix:
     """Add a Harm row if the fix deletes the pod, and that stops others, as in a LeaderWorkerSet."""
-    key = wording.pod.key
+    key = scope.pod.key
     deletes = any(
         step.command and key in step.deleted_pods and not step.may_be_gone for step in fix.steps
     )
-    clause = (
-        restart_group_clause([key], wording.cluster.snapshot, wording.namespace) if deletes else ""
-    )
+    clause = restart_group_clause([key], scope.cluster.snapshot, scope.namespace) if deletes else ""
     return fix.with_rows(Row(Label.HARM, f"deleting the pod {clause}")) if clause else fix
 
 
-def _describe_action(fix: Fix, wording: Wording) -> tuple[str, tuple[Row, ...]]:
+def _describe_action(fix: Fix, scope: FixScope) -> tuple[str, tuple[Row, ...]]:
     """Return the sentence that tells the user what to do, and notes on what does not fit in it."""
     edits = fix.edits
     clauses = []
@@ -130,18 +128,18 @@ def _describe_action(fix: Fix, wording: Wording) -> tuple[str, tuple[Row, ...]]:
         # The fix's first edits carry out a manual step, whose own words describe them.
         edits = edits[len(fix.source_step.edits) :]
         clauses.append(fix.source_step.action)
-    clauses.extend(_edit_clauses(edits, wording))
+    clauses.extend(_edit_clauses(edits, scope))
 
     # A proviso is a condition that only the user can judge, such as "if the app can do with that".
-    provisos = list(dict.fromkeys(filter(None, (edit.open_proviso(wording) for edit in edits))))
+    provisos = list(dict.fromkeys(filter(None, (edit.open_proviso(scope) for edit in edits))))
     notes = []
     if len(clauses) == len(provisos) == 1:
         clauses = [f"{clauses[0]}, {provisos[0]}"]
     elif provisos:
-        in_note = dict.fromkeys(filter(None, (edit.proviso_in_note(wording) for edit in edits)))
+        in_note = dict.fromkeys(filter(None, (edit.proviso_in_note(scope) for edit in edits)))
         notes.append(Row(Label.NOTE, f"only {', and '.join(in_note)}"))
 
-    follow_ups = list(dict.fromkeys(recreation_clauses(fix.steps, wording)))
+    follow_ups = list(dict.fromkeys(recreation_clauses(fix.steps, scope)))
     if follow_ups and len(clauses) > 1:  # The sentence is long enough already.
         notes.append(Row(Label.NOTE, f"you must also {join_all(follow_ups)}"))
     else:
@@ -151,52 +149,50 @@ def _describe_action(fix: Fix, wording: Wording) -> tuple[str, tuple[Row, ...]]:
     return capitalized(sentence), tuple(notes)
 
 
-def _edit_clauses(edits: Edits, wording: Wording) -> Iterator[str]:
+def _edit_clauses(edits: Edits, scope: FixScope) -> Iterator[str]:
     """Yield a clause for each edit, or a joint one for all edits of a class that has one."""
     for edit in edits:
         first, *others = (other for other in edits if type(other) is type(edit))
-        joint_clause = first.describe_together(others, wording) if others else ""
+        joint_clause = first.describe_together(others, scope) if others else ""
         if not joint_clause:
-            yield edit.describe(wording)
+            yield edit.describe(scope)
         elif edit is first:
             yield joint_clause
 
 
-def _describe_manual_step(fix: Fix, step: ManualStep, wording: Wording) -> Fix:
+def _describe_manual_step(fix: Fix, step: ManualStep, scope: FixScope) -> Fix:
     """Return a fix that is one manual step, which cannot be simulated, with its action and rows.
 
     If the step changes the pod template, the rows say what the restart costs.
     """
-    restart = estimate_restart(fix.edits, wording) if step.in_template else RestartPrice()
+    restart = estimate_restart(fix.edits, scope) if step.in_template else RestartPrice()
     rows = *step.untested_rows, *_restart_rows(fix, restart), *fix.delivery.rows
     return fix.with_description(step.action, rows)
 
 
-def _warning(fix: Fix, wording: Wording) -> str:
+def _warning(fix: Fix, scope: FixScope) -> str:
     """Return the sentence "Do not ..." for a harmful fix; empty if none of its edits has one."""
-    return next(filter(None, (edit.warning(wording, fix.harm) for edit in fix.edits)), "")
+    return next(filter(None, (edit.warning(scope, fix.veto) for edit in fix.edits)), "")
 
 
 # The rows on what a fix achieves, and on what it costs.
 
 
-def _effect_rows(fix: Fix, wording: Wording, restart: RestartPrice) -> Iterator[Row]:
+def _effect_rows(fix: Fix, scope: FixScope, restart: RestartPrice) -> Iterator[Row]:
     if fix.outcome is None:
-        yield from _unsimulated_rows(fix, wording)
+        yield from _unsimulated_rows(fix, scope)
         yield from _restart_rows(fix, restart)
     elif fix.outcome.drain is not None:
-        yield from drain_rows(fix.outcome, fix.outcome.drain, wording)
+        yield from drain_rows(fix.outcome, fix.outcome.drain, scope)
         yield from _restart_rows(fix, restart)
     elif type(fix.edits[0]) is UndoRollout:
-        yield from outcome_rows(fix.outcome, wording, RolloutAfterFix.BACK)
+        yield from outcome_rows(fix.outcome, scope, RolloutAfterFix.BACK)
     else:
         rollout = RolloutAfterFix.NEW if restart.starts_rollout else RolloutAfterFix.RUNNING
-        yield from outcome_rows(fix.outcome, wording, rollout, _name_new_place(fix))
+        yield from outcome_rows(fix.outcome, scope, rollout, _name_new_place(fix))
         # The baseline is the outcome without the fix. `harm.most` counts evictions at worst.
-        avoids_evictions = (
-            wording.baseline and wording.baseline.victims and not fix.outcome.harm.most
-        )
-        if avoids_evictions and AddNode.code in fix.codes and not wording.new:
+        avoids_evictions = scope.baseline and scope.baseline.victims and not fix.outcome.harm.most
+        if avoids_evictions and AddNode.code in fix.codes and not scope.is_new_pod:
             yield Row(Label.UNSURE, "until the new nodes are Ready, the evictions may still happen")
 
 
@@ -209,20 +205,20 @@ def _name_new_place(fix: Fix) -> str:
     return join_best_node_names(names, fix.trial.other_nodes)
 
 
-def _unsimulated_rows(fix: Fix, wording: Wording) -> Iterator[Row]:
+def _unsimulated_rows(fix: Fix, scope: FixScope) -> Iterator[Row]:
     """Yield what is known of a fix that was not simulated, and at most replayed for one pod."""
     if fix.relation is Relation.FOLLOW_UP:
         yield not_simulated_row("removes the pod's second obstacle")
     elif fix.is_simulated and fix.trial.nodes:
         yield result_row("one pod fits a node")
         yield Row(Label.UNSURE, "whether all pods then start was not simulated")
-    elif not any(row.label is Label.RESULT and row.is_replayed for row in fix.notes):
+    elif not any(row.label is Label.RESULT and row.is_computed for row in fix.notes):
         yield not_simulated_row(fix.source_step.result if fix.source_step else "")
     if fix.trial.evicts:
         yield Row(
             Label.HARM,
-            f"evicts {wording.pods(fix.trial.evicts)} to schedule one pod",
-            is_replayed=True,
+            f"evicts {scope.pods(fix.trial.evicts)} to schedule one pod",
+            is_computed=True,
         )
     if fix.trial.is_estimate:
         yield Row(Label.UNSURE, "that number is estimated from the requests of the waiting pods")

@@ -2,7 +2,7 @@
 
 An example is "Result: the rollout completes, with all 3 pods scheduled". The `Outcome` is the
 result of the simulation, in the worst order of events, and `outcome.best` is that in the best
-order. `wording.baseline` is the outcome without the fix, so that harm which happens anyway is not
+order. `scope.baseline` is the outcome without the fix, so that harm which happens anyway is not
 blamed on the fix.
 
 `outcome.stop` is what keeps the workload from getting further, or None. `outcome.not_checked` says
@@ -13,7 +13,7 @@ evicted pods in any order of events.
 import enum
 from collections.abc import Iterator
 
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.base.words import format_count, inflect, join_names, noun_and_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.workloads.pod_workload import top_workload
@@ -50,7 +50,7 @@ class RolloutAfterFix(enum.Enum):
 
 def outcome_rows(
     outcome: Outcome,
-    wording: Wording,
+    scope: FixScope,
     rollout: RolloutAfterFix = RolloutAfterFix.RUNNING,
     where: str = "",
 ) -> Iterator[Row]:
@@ -62,13 +62,13 @@ def outcome_rows(
         yield not_simulated_row("may not help all pods")
         yield Row(Label.UNSURE, outcome.not_checked)
     else:
-        yield from _result_rows(outcome, wording, rollout, where)
-    yield from _harm_rows(outcome, wording)
+        yield from _result_rows(outcome, scope, rollout, where)
+    yield from _harm_rows(outcome, scope)
     if outcome.assumptions and outcome.replaces_pods:
         yield Row(Label.UNSURE, f"assumes that {join_names(outcome.assumptions)}")
 
 
-def recreation_rows(outcome: Outcome, wording: Wording, *, is_pod: bool) -> Iterator[Row]:
+def recreation_rows(outcome: Outcome, scope: FixScope, *, is_pod: bool) -> Iterator[Row]:
     """Yield the rows for deleting an object, so that the API server accepts its new manifest.
 
     `is_pod` says that the object is a bare pod, and not a workload.
@@ -77,40 +77,40 @@ def recreation_rows(outcome: Outcome, wording: Wording, *, is_pod: bool) -> Iter
     if is_pod or (outcome.reaches_goal and not outcome.not_checked):
         pods = "pod becomes" if is_pod else "pods become"
         yield result_row(f"the manifest is accepted, and the {pods} Ready")
-        yield from eviction_rows(outcome, wording)
+        yield from eviction_rows(outcome, scope)
     else:
-        yield from outcome_rows(outcome, wording)
+        yield from outcome_rows(outcome, scope)
 
 
 def _result_rows(
-    outcome: Outcome, wording: Wording, rollout: RolloutAfterFix, where: str
+    outcome: Outcome, scope: FixScope, rollout: RolloutAfterFix, where: str
 ) -> Iterator[Row]:
     """Yield the Result rows. If success depends on the order of events, they give the best case."""
     shown = outcome.best if outcome.may_fail else outcome
     scale_up = describe_added_nodes(shown)  # Words such as "Karpenter adds 2 nodes", or empty.
-    text = _describe_achievement(shown, wording, rollout, "" if scale_up else where)
-    if wording.baseline and wording.baseline.victims and not outcome.harm.most:
+    text = _describe_achievement(shown, scope, rollout, "" if scale_up else where)
+    if scope.baseline and scope.baseline.victims and not outcome.harm.most:
         text += ", without an eviction"
     if scale_up:
         text = f"{scale_up}, and {text}"
     if outcome.may_fail:
         yield result_row(f"at best, {text}")
-        yield Row(Label.UNSURE, why_uncertain(outcome, wording))
-    elif obstacle := what_stops_the_rest(outcome, wording):
+        yield Row(Label.UNSURE, why_uncertain(outcome, scope))
+    elif obstacle := what_stops_the_rest(outcome, scope):
         link = ", but" if outcome.has_only_start_left else ":"
         yield result_row(f"{text}{link} {obstacle}")
     else:
         yield result_row(text)
     # A nominated pod gets its node with or without the fix.
-    nominated = {pod.key for pods in wording.cluster.nominated.values() for pod in pods}
+    nominated = {pod.key for pods in scope.cluster.nominated.values() for pod in pods}
     others = [key for key in shown.others_placed if key not in nominated]
     if shown.reaches_goal and others:
-        pods = inflect(len(others), wording.pods(others), f"{len(others)} pods of other workloads")
-        yield Row(Label.RESULT, f"also schedules {pods}", is_replayed=True)
+        pods = inflect(len(others), scope.pods(others), f"{len(others)} pods of other workloads")
+        yield Row(Label.RESULT, f"also schedules {pods}", is_computed=True)
 
 
 def _describe_achievement(
-    outcome: Outcome, wording: Wording, rollout: RolloutAfterFix, where: str
+    outcome: Outcome, scope: FixScope, rollout: RolloutAfterFix, where: str
 ) -> str:
     """Return how far the rollout gets if there is one, or else how many pods are scheduled."""
     stop = outcome.stop
@@ -123,7 +123,7 @@ def _describe_achievement(
     places_all_waiting = outcome.reaches_goal and outcome.waiting
     if has_rollout and stop is not None and not places_all_waiting:
         return _describe_stopped_rollout(outcome, stop, rollout)
-    if places_all_waiting and _pods_were_not_created(wording):
+    if places_all_waiting and _pods_were_not_created(scope):
         pods = inflect(
             outcome.waiting,
             "the missing pod is",
@@ -134,21 +134,21 @@ def _describe_achievement(
     if falls_short and not outcome.best.placed:
         return "this alone is not enough"
     if falls_short or outcome.waiting > 1:
-        return describe_scheduled_pods(outcome, _name_counted_pods(outcome, wording))
+        return describe_scheduled_pods(outcome, _name_counted_pods(outcome, scope))
     if not outcome.nodes:
         return "no pod is left Pending"
     return f"the pod is scheduled on {where}" if where else "the pod is scheduled"
 
 
-def _name_counted_pods(outcome: Outcome, wording: Wording) -> str:
+def _name_counted_pods(outcome: Outcome, scope: FixScope) -> str:
     """Return a phrase for the pods that `outcome.waiting` counts.
 
     For a planned change, those are all that it creates, even the ones that would never wait.
     """
-    if not wording.new:
+    if not scope.is_new_pod:
         return "waiting pods"
-    snapshot = wording.cluster.snapshot
-    waiting = wording.cluster.waiting.values()
+    snapshot = scope.cluster.snapshot
+    waiting = scope.cluster.waiting.values()
     pending_count = sum(top_workload(view.pod, snapshot) == outcome.workload for view in waiting)
     if outcome.waiting <= pending_count:
         return "waiting pods"
@@ -165,29 +165,29 @@ def _describe_stopped_rollout(outcome: Outcome, stop: Stop, rollout: RolloutAfte
     return f"{rollout.value} stops with {outcome.ready} of {outcome.wanted} new pods Ready"
 
 
-def _pods_were_not_created(wording: Wording) -> bool:
+def _pods_were_not_created(scope: FixScope) -> bool:
     """Return whether the pods that the workload lacks do not exist, instead of being Pending."""
-    stop = wording.baseline.stop if wording.baseline else None
+    stop = scope.baseline.stop if scope.baseline else None
     if stop is not None and stop.code is StopCode.REFUSED:
         return True
-    return not wording.new and wording.pod.key not in wording.cluster.snapshot.all(Pod)
+    return not scope.is_new_pod and scope.pod.key not in scope.cluster.snapshot.all(Pod)
 
 
-def _harm_rows(outcome: Outcome, wording: Wording) -> Iterator[Row]:
+def _harm_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]:
     """Yield the fix's costs: fewer Ready pods, evictions, Pending pods and stuck rollouts."""
-    baseline = wording.baseline
-    yield from (dip.row for dip in Dip.all_of(outcome, wording, baseline))
+    baseline = scope.baseline
+    yield from (dip.row for dip in Dip.all_of(outcome, scope, baseline))
     if outcome.victims and baseline and baseline.harm.summary_key == outcome.harm.summary_key:
-        yield Row(Label.NOTE, f"still {all_victims(outcome, wording)}, as without this fix")
+        yield Row(Label.NOTE, f"still {all_victims(outcome, scope)}, as without this fix")
     else:
-        yield from eviction_rows(outcome, wording)
+        yield from eviction_rows(outcome, scope)
     # Other pods that stay Pending get a row only if neither the evictions nor the baseline have as
     # many.
     displaced_anyway = baseline.displaced if baseline else ()
     if len(outcome.displaced) > max(outcome.harm.most_pending, len(displaced_anyway)):
-        yield Row(Label.HARM, f"leaves {wording.pods(outcome.displaced)} Pending", is_replayed=True)
+        yield Row(Label.HARM, f"leaves {scope.pods(outcome.displaced)} Pending", is_computed=True)
     for stuck in outcome.stuck_neighbours:
-        name = describe_workloads([stuck.workload], wording)
+        name = describe_workloads([stuck.workload], scope)
         verb = "gets" if stuck.is_certain else "may get"
         wanted = format_count(stuck.wanted, "pod")
         reason = describe_stop(stuck.stop, "a new pod")
@@ -199,9 +199,9 @@ def _harm_rows(outcome: Outcome, wording: Wording) -> Iterator[Row]:
 # The rows on the result of a fix for a drain or a node upgrade, and on the harm that it adds.
 
 
-def drain_rows(outcome: Outcome, end_state: DrainEndState, wording: Wording) -> Iterator[Row]:
+def drain_rows(outcome: Outcome, end_state: DrainEndState, scope: FixScope) -> Iterator[Row]:
     """Yield how a drain ends with a fix, and the harm that the fix adds."""
-    baseline = wording.baseline or outcome
+    baseline = scope.baseline or outcome
     without_fix = baseline.drain or end_state
     if without_fix.completes:
         yield result_row("no evicted pod stays Pending")
@@ -209,27 +209,27 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, wording: Wording) -> 
         # A drain leaves its nodes cordoned, and an upgrade leaves none.
         yield result_row(f"the {'drain' if without_fix.cordoned else 'upgrade'} completes")
     if others := outcome.others_placed:
-        yield Row(Label.RESULT, f"also schedules {wording.pods(others)}", is_replayed=True)
+        yield Row(Label.RESULT, f"also schedules {scope.pods(others)}", is_computed=True)
 
     # An effect is what happens to the Ready pods of one workload.
     worse_effects = effects_worse_than(end_state.effects, without_fix.effects)
     yield from lost_claim_rows(end_state, without_fix)
-    yield from loss_rows(worse_effects, wording, suffix=_while_cordoned(end_state))
-    yield from _pending_rows(end_state, wording)
+    yield from loss_rows(worse_effects, scope, suffix=_while_cordoned(end_state))
+    yield from _pending_rows(end_state, scope)
     still_short = [
         effect.workload
         for effect in end_state.effects
         if effect.is_harmed and effect.unplaced and effect not in worse_effects
     ]
     if still_short:
-        names = describe_workloads(still_short, wording)
+        names = describe_workloads(still_short, scope)
         yield harm_row(f"evicted pods of {names} still stay Pending")
     # Any drain lowers the number of Ready pods for a moment. That is the price of the fix only for
     # a workload whose budget has prevented it without the fix.
     spared_owners = {effect.owner for effect in without_fix.effects if not effect.dips}
     if dip := dip_clause([effect for effect in worse_effects if effect.owner in spared_owners]):
         yield harm_row(dip)
-    yield from lost_data_rows(end_state, wording, without_fix)
+    yield from lost_data_rows(end_state, scope, without_fix)
     yield from doubt_rows(worse_effects)
 
     # Preemptions are listed only if they do more harm than without the fix.
@@ -237,12 +237,12 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, wording: Wording) -> 
     going_down = {effect.workload for effect in worse_effects if effect.goes_down}
     causes_outage = any(evictions.workload in going_down for evictions in outcome.preempted)
     if newly_broken_budgets or causes_outage or set(outcome.victims) - set(baseline.victims):
-        yield from eviction_rows(outcome, wording, with_fates=False)
+        yield from eviction_rows(outcome, scope, with_fates=False)
     if outcome.assumptions:
         yield Row(Label.UNSURE, f"assumes that {join_names(outcome.assumptions)}")
 
 
-def _pending_rows(end_state: DrainEndState, wording: Wording) -> Iterator[Row]:
+def _pending_rows(end_state: DrainEndState, scope: FixScope) -> Iterator[Row]:
     """Yield rows on the workloads that keep their Ready pods, but have a Pending one in the end."""
     short_workloads = {
         effect.workload for effect in end_state.effects if effect.ends_with_fewer_pods
@@ -258,7 +258,7 @@ def _pending_rows(end_state: DrainEndState, wording: Wording) -> Iterator[Row]:
         claim: workload for workload, claim in end_state.tied_claims if workload in workloads
     }
     if workload_by_claim:
-        names = describe_workloads(list(dict.fromkeys(workload_by_claim.values())), wording)
+        names = describe_workloads(list(dict.fromkeys(workload_by_claim.values())), scope)
         volumes = inflect(len(workload_by_claim), "volume", "volumes")
         claims = noun_and_names("claim", list(workload_by_claim))
         yield harm_row(
@@ -266,7 +266,7 @@ def _pending_rows(end_state: DrainEndState, wording: Wording) -> Iterator[Row]:
             f"it needs the local {volumes} of {claims}"
         )
     if others := [workload for workload in workloads if workload not in workload_by_claim.values()]:
-        names = describe_workloads(others, wording)
+        names = describe_workloads(others, scope)
         yield harm_row(f"a new pod of {names} stays Pending{suffix}")
 
 

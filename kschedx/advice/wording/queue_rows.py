@@ -22,10 +22,10 @@ def queue_rows(outcome: Outcome, end_state: QueueEndState) -> Iterator[Row]:
     # `rescue` says what may still get a node for a pod that fits none: an autoscaler or preemption.
     if end_state.rescue:
         yield Row(
-            Label.HARM if end_state.preempts else Label.RESULT, end_state.rescue, is_replayed=True
+            Label.HARM if end_state.preempts else Label.RESULT, end_state.rescue, is_computed=True
         )
     if end_state.evicted:
-        yield Row(Label.HARM, f"evicts {join_few_names(end_state.evicted)}", is_replayed=True)
+        yield Row(Label.HARM, f"evicts {join_few_names(end_state.evicted)}", is_computed=True)
 
 
 def _describe_achievement(outcome: Outcome, end_state: QueueEndState) -> str:

@@ -28,8 +28,8 @@ from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.commands import Command, DrainNodes, UnreadableLine, WaitFor
 from kschedx.changes.deploy.errors import with_line_number
 from kschedx.changes.deploy.kubectl.reader import Script
+from kschedx.changes.deploy.run_script import CommandEnd
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
-from kschedx.changes.deploy.steps import CommandEnd
 from kschedx.changes.detection.already_broken import broken_workloads
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods, main_summary

@@ -75,14 +75,14 @@ def simulate_failure(
     effects = result.effects
     assessment = result.assessment
     assert isinstance(run, SimulatedFailure)
-    step = run.scenario.step
+    action = run.scenario.action
     report = FailureReport(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         outcome=outcome_of_failure(result),
         assessment=assessment,
         prediction=(
-            f"after {_describe_loss(snapshot, step)}, every workload would "
+            f"after {_describe_loss(snapshot, action)}, every workload would "
             "keep a Ready pod, and get its others back"
         ),
         cause=assessment.reason,
@@ -91,7 +91,7 @@ def simulate_failure(
             *_note_rows(run, has_order_warning=result.is_one_of_many),
             *setup.doubt_rows(snapshot),
         ),
-        outlook=" ".join(filter(None, (*_outlook_sentences(run, step), answer_outlook(result)))),
+        outlook=" ".join(filter(None, (*_outlook_sentences(run, action), answer_outlook(result)))),
         effects=effects,
         assumptions=(describe_timing(plan.timing), *_ASSUMPTIONS),
         search=result.search,
@@ -134,12 +134,14 @@ def _whole_zones(snapshot: Snapshot, nodes: Sequence[str]) -> frozenset[str]:
     return frozenset(affected_zones - {"", *surviving_zones})
 
 
-def _describe_loss(snapshot: Snapshot, step: FailNodes) -> str:
+def _describe_loss(snapshot: Snapshot, action: FailNodes) -> str:
     """Return words such as "the loss of zone a" or "the loss of 3 nodes"."""
     nodes = snapshot.all(Node)
-    if all(nodes[name].labels.get(ZONE) in step.zones for name in step.names):
-        return f"the loss of {noun_and_names('zone', sorted(step.zones))}"
-    return f"the loss of {inflect(len(step.names), step.names[0], f'{len(step.names)} nodes')}"
+    if all(nodes[name].labels.get(ZONE) in action.zones for name in action.names):
+        return f"the loss of {noun_and_names('zone', sorted(action.zones))}"
+    return (
+        f"the loss of {inflect(len(action.names), action.names[0], f'{len(action.names)} nodes')}"
+    )
 
 
 def _note_rows(run: SimulatedFailure, *, has_order_warning: bool) -> Iterator[Row]:
@@ -165,11 +167,11 @@ def _note_rows(run: SimulatedFailure, *, has_order_warning: bool) -> Iterator[Ro
         )
 
 
-def _outlook_sentences(run: SimulatedFailure, step: FailNodes) -> Iterator[str]:
+def _outlook_sentences(run: SimulatedFailure, action: FailNodes) -> Iterator[str]:
     """Yield sentences on how many pods are lost, and on when the last replacement is Ready."""
     events = run.result.own_events
     lost = sum(event.code == "node-failed" and event.pod.active for event in events)
-    nodes = inflect(len(step.names), "that node", f"those {len(step.names)} nodes")
+    nodes = inflect(len(action.names), "that node", f"those {len(action.names)} nodes")
     yield f"{format_count(lost, 'pod')} {inflect(lost, 'is', 'are')} on {nodes}."
     if seconds := max((event.at for event in events if event.code == "ready"), default=0):
         assumed = run.world.timing.start_time_caveat

@@ -171,7 +171,9 @@ def closing_sentences(results: Sequence[SimulatedCase], noun: str) -> str:
         result.report.name for result in results if result.assessment.verdict is Verdict.OK
     ]
     case_noun = "drain" if noun == "drain" else "failure"
-    if_harmless = if_doubts_are_harmless(sum(result.ends_well for result in results), case_noun)
+    if_harmless = if_doubts_are_harmless(
+        sum(result.is_ok_but_for_doubts for result in results), case_noun
+    )
     if not safe_names or len(safe_names) == len(results):
         return f"{method} {if_harmless}".rstrip()  # Names help only if just some cases are safe.
     count = f"{len(safe_names)} of {len(results)} {inflect(len(safe_names), 'has', 'have')}"

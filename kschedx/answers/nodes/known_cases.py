@@ -8,7 +8,7 @@ is slow in a large cluster, so two shortcuts apply:
   fares as it does on any other such node that has as many of its pods.
 
 A case is therefore split into "parts": one for the whole node, or one for each workload. A case
-whose parts have all been simulated is put together from them. Only results without a lasting loss
+whose parts have all been simulated is put together from them. Only results without a permanent loss
 or a doubt are reused.
 """
 

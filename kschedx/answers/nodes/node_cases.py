@@ -175,7 +175,7 @@ class SimulatedCase(Record):
     """The routine flags that kubectl lacks for this node, such as --ignore-daemonsets."""
     rows: tuple[Row, ...] = ()
     """The notes on what the reported times assume."""
-    ends_well: bool = False
+    is_ok_but_for_doubts: bool = False
     """Whether the verdict would be OK, were it not for something that could not be checked."""
 
 

@@ -12,7 +12,7 @@ many of them get a node.
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.advice.edits.edit import Edits, Wording
+from kschedx.advice.edits.edit import Edits, FixScope
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import KnownFixes, advise
@@ -137,8 +137,8 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
         lines = tuple(line for line in explanation.diagnosis.rows if line.label in labels)
         return Forecast(explanation.diagnosis.outlook, lines)
     no_namespace = ""  # so that every name keeps its namespace
-    wording = Wording(replays.any_cluster, no_namespace, pods[0])
-    return Forecast((outlook.text,), tuple(eviction_rows(outcome, wording, Label.PREEMPTION)))
+    scope = FixScope(replays.any_cluster, no_namespace, pods[0])
+    return Forecast((outlook.text,), tuple(eviction_rows(outcome, scope, Label.PREEMPTION)))
 
 
 def _fix_for_all(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> Fix | None:

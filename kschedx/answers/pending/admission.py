@@ -392,7 +392,7 @@ def _group_by_cause(evidences: Iterable[AdmissionEvidence]) -> list[list[_Diagno
         diagnosis = diagnose_admission(evidence)
         groups.setdefault(_cause_key(diagnosis, evidence), []).append((evidence, diagnosis))
     return sorted(
-        groups.values(), key=lambda group: (not _diagnosis_of(group).lasting, -len(group))
+        groups.values(), key=lambda group: (not _diagnosis_of(group).is_permanent, -len(group))
     )
 
 

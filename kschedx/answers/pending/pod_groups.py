@@ -150,11 +150,11 @@ def _why_group(
     elif question.with_fixes and explanation.state.finding:  # The group is blocked.
         from kschedx.advice.remedies.queues.pod_groups import GroupSolver
         from kschedx.advice.searches.solver import SolverSearch
-        from kschedx.advice.wording.fixes import wording_for
+        from kschedx.advice.wording.fixes import scope_for
 
         solver = GroupSolver(batch.groups[key], batch, cluster, scheduler, session.setup.server)
         fixes = replace(
-            advise(SolverSearch(solver.solve, wording_for(solver.pending_pod(), cluster))),
+            advise(SolverSearch(solver.solve, scope_for(solver.pending_pod(), cluster))),
             shows_all=question.all_fixes,
         )
         fixes = fixes.with_check_if_empty(

@@ -11,7 +11,7 @@ higher ones are tried, and the lowest that helps is offered as a fix.
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
@@ -165,7 +165,7 @@ def _preempt_for_running_workload(
         left_short=tuple(effect for effect in left_short if effect.workload != outcome.workload),
         rows=(*report.rows, *setup.doubt_rows(snapshot)),
     )
-    return with_victims(report, Wording(replay.cluster, pod.namespace, pod))
+    return with_victims(report, FixScope(replay.cluster, pod.namespace, pod))
 
 
 def _preempt_for_target(
@@ -205,8 +205,8 @@ def _preempt_for_target(
     if (outcome := report.outcome_of_evictions) is not None:
         problem = Problem(cluster=trials.cluster, culprit=investigation.culprit)
         report = replace(report, left_short=tuple(workloads_left_short(outcome.effects, problem)))
-    wording = Wording(trials.cluster, pod.namespace, pod)
-    report = with_preempt_rows(report, explanation, wording)
+    scope = FixScope(trials.cluster, pod.namespace, pod)
+    report = with_preempt_rows(report, explanation, scope)
     report = replace(report, rows=in_label_order((*report.rows, *setup.doubt_rows(snapshot))))
     if not with_fixes or (assumed is None and investigation.recovers):
         return report
@@ -226,7 +226,7 @@ def _preempt_for_target(
     # `replays` counts the edits that were tried. An empty `Fixes()` stands for "nothing was tried".
     has_answer = fixes.items or fixes.replays or search.is_searched
     report = replace(report, fixes=fixes if has_answer else Fixes())
-    return with_rows_of_priority_fix(report, offered_priority, wording)
+    return with_rows_of_priority_fix(report, offered_priority, scope)
 
 
 def _check_priority(question: PreemptQuestion, snapshot: Snapshot) -> None:

@@ -8,7 +8,7 @@ scheduler's preemption for the pod alone.
 
 from collections.abc import Iterator
 
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, join_names
@@ -30,7 +30,7 @@ from kschedx.rows.victim_table import victim_table
 
 
 def with_preempt_rows(
-    report: PreemptReport, explanation: Explanation, wording: Wording
+    report: PreemptReport, explanation: Explanation, scope: FixScope
 ) -> PreemptReport:
     """Return the report with its rows and its table of victims.
 
@@ -38,43 +38,43 @@ def with_preempt_rows(
     """
     rows = [*_diagnosis_rows(report, explanation), *_doubt_rows(report)]
     if (running_preemption := report.nomination_under_way) is not None:
-        victims = wording.pods(victim.pod.key for victim in running_preemption.victims)
+        victims = scope.pods(victim.pod.key for victim in running_preemption.victims)
         rows.append(Row(Label.PREEMPTION, f"has already evicted {victims}"))
     if report.needs_system_class:
         rows.append(Row(Label.PREEMPTION, "possible only with a PriorityClass of the system"))
     if report.higher_priority and report.higher_priority.higher_classes:
         classes = join_names(report.higher_priority.higher_classes, "or")
         rows.append(Row(Label.PREEMPTION, f"also possible with {classes}", is_detail=True))
-    return with_victims(replace(report, rows=tuple(rows)), wording)
+    return with_victims(replace(report, rows=tuple(rows)), scope)
 
 
-def with_victims(report: PreemptReport, wording: Wording) -> PreemptReport:
+def with_victims(report: PreemptReport, scope: FixScope) -> PreemptReport:
     """Return the report with the table of victims, and the rows on what else the evictions do."""
     rows = list(report.rows)
     if (simulated := report.outcome_of_evictions) is not None:
-        rows += _remaining_obstacle_rows(simulated, wording)
-    outcome = _outcome_with_victims(report, wording)
+        rows += _remaining_obstacle_rows(simulated, scope)
+    outcome = _outcome_with_victims(report, scope)
     if outcome is None:
         return replace(report, rows=in_label_order(rows))
-    table = victim_table(_with_tied_victims(outcome, report, wording), wording.cluster)
+    table = victim_table(_with_tied_victims(outcome, report, scope), scope.cluster)
     if not table.pods:  # Only pods that are Pending now are evicted, after they have started.
-        rows += eviction_rows(outcome, wording, Label.PREEMPTION)
+        rows += eviction_rows(outcome, scope, Label.PREEMPTION)
         return replace(report, rows=in_label_order(rows))
-    rows += rows_beside_victims(outcome, wording)
+    rows += rows_beside_victims(outcome, scope)
     if report.budgets_read and not outcome.harm.may_break_budget:
-        rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_replayed=True))
-    if wording.cluster.snapshot.lacks_pods:
+        rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_computed=True))
+    if scope.cluster.snapshot.lacks_pods:
         rows.append(Row(Label.UNSURE, "the input lacks some pods, so others may be evicted"))
     return replace(
         report,
         rows=in_label_order(rows),
         victim_table=table,
-        victim_rows=tuple(victim_rows(outcome, wording)),
+        victim_rows=tuple(victim_rows(outcome, scope)),
     )
 
 
 def with_rows_of_priority_fix(
-    report: PreemptReport, priority: RaisePriority | None, wording: Wording
+    report: PreemptReport, priority: RaisePriority | None, scope: FixScope
 ) -> PreemptReport:
     """Return the report with the rows of the fix for `priority` that only repeat its table.
 
@@ -87,10 +87,10 @@ def with_rows_of_priority_fix(
         return report
     if of_fix.harm.summary_key != of_table.harm.summary_key:
         return report
-    return replace(report, rows_in_table=tuple(victim_rows(of_fix, wording)))
+    return replace(report, rows_in_table=tuple(victim_rows(of_fix, scope)))
 
 
-def _with_tied_victims(outcome: Outcome, report: PreemptReport, wording: Wording) -> Outcome:
+def _with_tied_victims(outcome: Outcome, report: PreemptReport, scope: FixScope) -> Outcome:
     """Return the outcome with the victims on all nodes that the dry run may choose just as well."""
     nodes = {*report.nominated, *(report.shortlist.may_nominate if report.shortlist else ())}
     keys: set[str] = set()
@@ -98,9 +98,9 @@ def _with_tied_victims(outcome: Outcome, report: PreemptReport, wording: Wording
         if candidate.node in nodes:
             keys.update(victim.pod.key for victim in candidate.victims)
             keys.update(pod.key for pod in candidate.equals)
-    pods = wording.cluster.snapshot.all(Pod)
+    pods = scope.cluster.snapshot.all(Pod)
     keys = {key for key in keys if key in pods and not pods[key].terminating}
-    workloads = {*outcome.evicted_instead, *(_workload_of(key, wording) for key in keys)}
+    workloads = {*outcome.evicted_instead, *(_workload_of(key, scope) for key in keys)}
     workloads.difference_update(victim.workload for victim in outcome.preempted_pods)
     return replace(
         outcome,
@@ -125,14 +125,14 @@ def _diagnosis_rows(report: PreemptReport, explanation: Explanation) -> Iterator
         yield Row(Label.WHY, text, is_detail=shows_needs or is_in_verdict)
 
 
-def _remaining_obstacle_rows(outcome: Outcome, wording: Wording) -> Iterator[Row]:
+def _remaining_obstacle_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]:
     """Yield what may still keep the workload from running fully, despite the evictions."""
     if outcome.not_checked:
         yield Row(Label.UNSURE, outcome.not_checked)
     elif outcome.may_fail:
-        yield Row(Label.UNSURE, why_uncertain(outcome, wording))
-    elif obstacle := what_stops_the_rest(outcome, wording):
-        yield Row(Label.THEN, obstacle, is_replayed=True)
+        yield Row(Label.UNSURE, why_uncertain(outcome, scope))
+    elif obstacle := what_stops_the_rest(outcome, scope):
+        yield Row(Label.THEN, obstacle, is_computed=True)
 
 
 def _doubt_rows(report: PreemptReport) -> Iterator[Row]:
@@ -159,7 +159,7 @@ def _doubt_rows(report: PreemptReport) -> Iterator[Row]:
         yield Row(Label.UNSURE, f"the scheduler compares only some nodes, and may choose {names}")
 
 
-def _outcome_with_victims(report: PreemptReport, wording: Wording) -> Outcome | None:
+def _outcome_with_victims(report: PreemptReport, scope: FixScope) -> Outcome | None:
     """Return the simulated outcome, or else one that is made up from the dry run's victims.
 
     Return None if there is no usable simulation and the dry run evicts nothing.
@@ -171,10 +171,10 @@ def _outcome_with_victims(report: PreemptReport, wording: Wording) -> Outcome | 
         return None
     by_workload: dict[ObjectName, list[EvictedPod]] = {}
     for victim in report.victims:
-        by_workload.setdefault(_workload_of(victim.pod.key, wording), []).append(victim)
+        by_workload.setdefault(_workload_of(victim.pod.key, scope), []).append(victim)
     # The dry run is about one pod, which gets its node.
     return Outcome(
-        _workload_of(report.pod.key, wording),
+        _workload_of(report.pod.key, scope),
         wanted=1,
         ready=1,
         ready_before=0,
@@ -182,43 +182,43 @@ def _outcome_with_victims(report: PreemptReport, wording: Wording) -> Outcome | 
         waiting=1,
         placed=1,
         evictions=tuple(
-            _summarize_evictions(workload, victims, wording)
+            _summarize_evictions(workload, victims, scope)
             for workload, victims in by_workload.items()
         ),
         broken_budgets=report.dry_run_budgets,
-        preempted_pods=tuple(_as_preempted(victim, wording) for victim in report.victims),
+        preempted_pods=tuple(_as_preempted(victim, scope) for victim in report.victims),
     )
 
 
-def _as_preempted(victim: EvictedPod, wording: Wording) -> PreemptedPod:
+def _as_preempted(victim: EvictedPod, scope: FixScope) -> PreemptedPod:
     """Return a victim of the dry run in the form that a simulation gives to its victims."""
     key = victim.pod.key
     if not victim.recreated:
         aftermath = Aftermath.GONE
     else:
         aftermath = Aftermath.MOVES if victim.nodes else Aftermath.STAYS_PENDING
-    node = wording.cluster.snapshot.all(Pod)[key].spec.node_name
-    return PreemptedPod(key, _workload_of(key, wording), victim.pod.priority, node, aftermath)
+    node = scope.cluster.snapshot.all(Pod)[key].spec.node_name
+    return PreemptedPod(key, _workload_of(key, scope), victim.pod.priority, node, aftermath)
 
 
-def _workload_of(key: str, wording: Wording) -> ObjectName:
+def _workload_of(key: str, scope: FixScope) -> ObjectName:
     """Return the name of the workload of the pod with this "namespace/name"."""
-    snapshot = wording.cluster.snapshot
+    snapshot = scope.cluster.snapshot
     pod = snapshot.all(Pod)[key]
     kind, name = workload_kind_and_name(pod, snapshot)
     return ObjectName(kind if pod.metadata.controller else BARE_POD, pod.namespace, name)
 
 
 def _summarize_evictions(
-    workload: ObjectName, victims: list[EvictedPod], wording: Wording
+    workload: ObjectName, victims: list[EvictedPod], scope: FixScope
 ) -> Evictions:
     """Return the summary of one workload's victims, out of all its pods on nodes."""
-    by_node = wording.cluster.pods_in_namespace(workload.namespace)
+    by_node = scope.cluster.pods_in_namespace(workload.namespace)
     placed = (pod.key for pods in by_node.values() for pod in pods)
     return Evictions(
         workload,
         tuple(victim.pod.key for victim in victims),
-        of=sum(_workload_of(key, wording) == workload for key in placed),
+        of=sum(_workload_of(key, scope) == workload for key in placed),
         returning=sum(bool(victim.nodes) for victim in victims),
         priority=max(victim.pod.priority for victim in victims),
     )

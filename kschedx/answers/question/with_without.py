@@ -24,6 +24,7 @@ from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.change import (
+    Action,
     Apply,
     Change,
     DeleteWorkload,
@@ -31,7 +32,6 @@ from kschedx.replay.simulate.change import (
     PutNode,
     RemoveNode,
     Settle,
-    Step,
 )
 from kschedx.replay.simulate.controllers.kinds import why_not_simulated
 from kschedx.replay.simulate.run import run
@@ -143,21 +143,21 @@ def _add_gate(pod: Pod) -> Pod:
 
 
 def _build_change(pairs: Sequence[OldAndNew]) -> Change:
-    """Return the steps with which a simulation gets from the old versions to the new ones."""
+    """Return the actions with which a simulation gets from the old versions to the new ones."""
     written = [new for _, new in pairs if isinstance(new, Workload)]
     added = [Owner.of(new) for old, new in pairs if isinstance(new, Workload) and old is None]
     deleted = [Owner.of(old) for old, new in pairs if isinstance(old, Workload) and new is None]
-    steps = (
-        *_node_steps(pairs),
+    actions = (
+        *_node_actions(pairs),
         *map(DeleteWorkload, deleted),
         MarkNew(tuple(added)),
         Apply(tuple(written)),
         Settle(),
     )
-    return Change(steps, frozenset((*map(Owner.of, written), *deleted)))
+    return Change(actions, frozenset((*map(Owner.of, written), *deleted)))
 
 
-def _node_steps(pairs: Iterable[OldAndNew]) -> Iterator[Step]:
+def _node_actions(pairs: Iterable[OldAndNew]) -> Iterator[Action]:
     for old, new in pairs:
         if isinstance(new, Node):
             yield PutNode(new)

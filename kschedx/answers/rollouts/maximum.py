@@ -148,7 +148,7 @@ def _guesses_from_quota(run: SimulatedRollout, resource: str, steps: int) -> Ite
         quota_for_workload = refusal.hard - refusal.used + sum(usage_of_pods)
         # The last old pod may or may not still count when the last new pod is created.
         for old_pod_usage in (min(usage_of_pods, default=0), 0):
-            pod_count = max(run.rollout.steps[0].desired_pods, 1)
+            pod_count = max(run.rollout.versions[0].desired_pods, 1)
             quota_per_pod = (quota_for_workload - old_pod_usage) // pod_count
             yield steps + (quota_per_pod - refusal.need) // smallest_amount(resource)
 
@@ -470,7 +470,7 @@ class _Search(Record, dict=True):
                 yield Row(
                     Label.WHY,
                     f"with {self._with_unit(limit.failing)}, {limit.reason}",
-                    is_replayed=True,
+                    is_computed=True,
                 )
         if steps == self._server_limit:
             yield Row(

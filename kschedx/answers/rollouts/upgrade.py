@@ -159,7 +159,7 @@ def rollout_report(result: ChangeResult, setup: Setup, options: UpgradeOptions) 
         symptom=rollout.summary.symptom,
         rows=card_rows_with_grace_periods(result, *shared_rows(options, snapshot, setup)),
         outlook=answer_outlook(result) if options.with_outlook else "",
-        ends_well=result.is_ok_but_for_doubts,
+        is_ok_but_for_doubts=result.is_ok_but_for_doubts,
         effects=rollout.effects,
         under_way=analysis.is_under_way,
         needs_recovery=rollout.needs_recovery,

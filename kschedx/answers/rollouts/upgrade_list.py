@@ -294,7 +294,10 @@ def _with_cause_of_verdict(summary: RolloutSummary, report: RolloutReport) -> Ro
             cause = f"{cause}. It is also held: {summary.cause}"
     assumption_rows = tuple(row for row in report.rows if row.label is Label.ASSUMES)
     return replace(
-        summary, cause=cause, rows=assumption_rows if risks else (), ends_well=report.ends_well
+        summary,
+        cause=cause,
+        rows=assumption_rows if risks else (),
+        is_ok_but_for_doubts=report.is_ok_but_for_doubts,
     )
 
 

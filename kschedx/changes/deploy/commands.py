@@ -3,7 +3,7 @@
 `kschedx try` parses a line such as `kubectl scale deploy/web --replicas=5` into a `Command`. Its
 `send` method makes the writes in a `ScriptServer`, and returns them as a `Request`, together with
 the server's refusals and with doubts, which are the things that could not be checked. How
-controllers then react, and any waiting, is simulated in `steps.py`.
+controllers then react, and any waiting, is simulated in `run_script.py`.
 
 A command handles an object in one of two ways. The simulation tracks kinds such as Deployments and
 Nodes, which are looked up and changed. Of other kinds, such as Secrets and Ingresses, usually
@@ -519,7 +519,7 @@ class DeleteObjects(ChangingCommand, kw_only=True):
 
 
 class DrainNodes(ChangingCommand, kw_only=True):
-    """`kubectl drain`. Sending it only looks up the nodes, which `steps.py` then drains."""
+    """`kubectl drain`. Sending it only looks up the nodes, which `run_script.py` then drains."""
 
     options: DrainOptions
 

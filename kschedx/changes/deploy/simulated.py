@@ -23,8 +23,8 @@ from kschedx.changes.deploy.commands import (
     StoreObjects,
 )
 from kschedx.changes.deploy.kubectl.reader import Script
+from kschedx.changes.deploy.run_script import CommandEnd, RunScript, ScriptEnd
 from kschedx.changes.deploy.selection import Selection
-from kschedx.changes.deploy.steps import CommandEnd, RunScript, ScriptEnd
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     Maintenance,
@@ -43,7 +43,7 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.write import Write
-from kschedx.replay.simulate.change import Apply, Change, Settle, Step
+from kschedx.replay.simulate.change import Action, Apply, Change, Settle
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect
@@ -63,14 +63,14 @@ _SETTLING_SECONDS: Final = 300
 class ScriptRun(Scenario):
     """A script that is ready to be simulated, and the cluster that it is for."""
 
-    step: RunScript
-    """The simulation step that carries out the script's commands."""
+    action: RunScript
+    """The simulation action that carries out the script's commands."""
     conditions: Conditions
     """The assumptions of the simulation, such as how long pods take to start."""
-    earlier: tuple[Step, ...] = ()
-    """Further steps of the simulation, which come before the script."""
-    later: tuple[Step, ...] = ()
-    """Further steps of the simulation, which come once the script's new pods have settled."""
+    earlier: tuple[Action, ...] = ()
+    """Further actions of the simulation, which come before the script."""
+    later: tuple[Action, ...] = ()
+    """Further actions of the simulation, which come once the script's new pods have settled."""
     watched: frozenset[Owner] = frozenset()
     """The workloads whose fate is asked about, although no command may touch them."""
     until: Callable[[World], bool] | None = None
@@ -90,17 +90,17 @@ class ScriptRun(Scenario):
         conditions = Conditions(timing, recovery=recovery, never_ready=is_bound_to_fail)
         return cls(plane, snapshot, RunScript(script, plane), conditions)
 
-    def with_step(self, **fields: Any) -> Self:
-        """Return a copy in which `step` has other values for these fields."""
-        return replace(self, step=replace(self.step, **fields))
+    def with_action(self, **fields: Any) -> Self:
+        """Return a copy in which `action` has other values for these fields."""
+        return replace(self, action=replace(self.action, **fields))
 
     def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
         def amend_any(item: Workload) -> Workload:
-            if self.step.amend:  # an earlier amendment still applies
-                item = self.step.amend(item)
+            if self.action.amend:  # an earlier amendment still applies
+                item = self.action.amend(item)
             return amend(item) if Owner.of(item) == owner else item
 
-        return self.with_step(amend=amend_any)
+        return self.with_action(amend=amend_any)
 
     def with_other_times(self) -> Self:
         timing = self.conditions.timing.less_favourable
@@ -111,7 +111,7 @@ class ScriptRun(Scenario):
 
         The cluster is that of `other`.
         """
-        first, second = other.step.script, self.step.script
+        first, second = other.action.script, self.action.script
 
         def expand(runner: CommandRunner) -> None:
             assert first.expand is not None
@@ -121,26 +121,26 @@ class ScriptRun(Scenario):
             second.expand(runner)
 
         both = replace(second, commands=(*first.commands, *second.commands), expand=expand)
-        return replace(self.with_step(script=both), snapshot=other.snapshot)
+        return replace(self.with_action(script=both), snapshot=other.snapshot)
 
     def followed_by_store(self, items: Sequence[Object]) -> Self:
         """Return the script with one more command, which stores these objects."""
-        store = StoreObjects(line=self.step.script.commands[-1].line, verb="apply", items=items)
-        return self.with_step(afterwards=(*self.step.afterwards, store))
+        store = StoreObjects(line=self.action.script.commands[-1].line, verb="apply", items=items)
+        return self.with_action(afterwards=(*self.action.afterwards, store))
 
     def followed_by_deletion(self, pod: Pod) -> Self:
         """Return the script with commands that delete a pod, once everything has settled."""
-        line = self.step.script.commands[-1].line
+        line = self.action.script.commands[-1].line
         selection = Selection((RequestedObject.of(pod),), namespace="")
         wait = Sleep(line=line, verb="sleep", seconds=_SETTLING_SECONDS)
         deletion = DeleteObjects(line=line, verb="delete", selection=selection, waits=False)
-        return self.with_step(afterwards=(*self.step.afterwards, wait, deletion))
+        return self.with_action(afterwards=(*self.action.afterwards, wait, deletion))
 
     def simulate(self, choices: Choices | None = None) -> SimulatedScript:
         # The empty Apply only records the moment at which the change begins.
         settle = Settle(self.until) if self.until else SettleNewPods()
-        steps = *self.earlier, Apply(()), self.step, settle, *self.later
-        change = Change(steps, watched=self.watched, conditions=self.conditions)
+        actions = *self.earlier, Apply(()), self.action, settle, *self.later
+        change = Change(actions, watched=self.watched, conditions=self.conditions)
         result = run(self.control_plane, self.snapshot, change, choices)
         simulated = SimulatedScript(self, result)
         world = result.world
@@ -161,8 +161,8 @@ class ScriptRun(Scenario):
     def whole(self, part: Simulated) -> SimulatedScript:
         """Return the whole simulation, given one that `cut_short_after` may have cut short."""
         simulated = SimulatedScript(self, part.result)
-        was_cut_short = self.step.ends_with and self.step.ends_with(simulated.ends[-1])
-        full_script = self.with_step(ends_with=None)
+        was_cut_short = self.action.ends_with and self.action.ends_with(simulated.ends[-1])
+        full_script = self.with_action(ends_with=None)
         if was_cut_short and simulated.ends[-1].command is not simulated.commands[-1]:
             return full_script.simulate(part.world.choices.repeat())
         return replace(simulated, scenario=full_script)
@@ -180,7 +180,7 @@ class SimulatedScript(Record, dict=True):
 
     @cached_property
     def _script_end(self) -> ScriptEnd:
-        return next(end for end in self.result.step_results if isinstance(end, ScriptEnd))
+        return next(end for end in self.result.action_results if isinstance(end, ScriptEnd))
 
     @property
     def commands(self) -> Sequence[Command]:
@@ -271,7 +271,7 @@ class SimulatedScript(Record, dict=True):
 
         If commands follow that one, the script is simulated again, in the same order of events.
         """
-        script = self.scenario.with_step(ends_with=is_last)
+        script = self.scenario.with_action(ends_with=is_last)
         if any(map(is_last, self.ends[:-1])):
             return script.simulate(self.world.choices.repeat())
         return replace(self, scenario=script)
@@ -341,7 +341,7 @@ class SimulatedScript(Record, dict=True):
             maintenance,
             self.result,
             tuple(node for _, end in drains for node in end.drained),
-            tuple(step for _, end in drains for step in end.steps),
+            tuple(event for _, end in drains for event in end.node_events),
             last_drain.operators,
             frozenset().union(*(end.unfinished for _, end in drains)),
             tuple(dict.fromkeys(doubt for _, end in drains for doubt in end.doubts)),
@@ -360,13 +360,13 @@ class RolloutInScript(Rollout, kw_only=True):
 
     @property
     def _adjusted_script(self) -> ScriptRun:
-        """The script, with the cluster, the assumptions and the extra steps of this rollout."""
+        """The script, with the cluster, the assumptions and the extra actions of this rollout."""
         return replace(
             self.script,
             snapshot=self.snapshot,
             conditions=replace(self._conditions, never_ready=is_bound_to_fail),
-            earlier=(*self.script.earlier, *self._earlier_steps),
-            later=self._later_steps,
+            earlier=(*self.script.earlier, *self._earlier_actions),
+            later=self._later_actions,
         )
 
     def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
@@ -384,7 +384,7 @@ class RolloutInScript(Rollout, kw_only=True):
         # In this order of events, the script may have taken a course that leaves no such workload.
         # A rollout needs one, so it is applied afterwards.
         if self.owner not in result.world.store.workloads:
-            return result.continue_with(Apply((self.steps[-1],)), Settle())
+            return result.continue_with(Apply((self.versions[-1],)), Settle())
         return result
 
     def whole(self, part: Simulated) -> Simulated:
@@ -412,11 +412,11 @@ class DrainInScript(Maintenance, kw_only=True):
             taken_by_undecided=self.taken_by_undecided,
         )
         script = replace(self.script, snapshot=self.snapshot, conditions=conditions)
-        return script.with_step(amend_drain=self._amend)
+        return script.with_action(amend_drain=self._amend)
 
     def _amend(self, plan: Maintenance) -> Maintenance:
         """Return the plan of one drain command, with the settings of this merged drain."""
-        if earlier_amendment := self.script.step.amend_drain:
+        if earlier_amendment := self.script.action.amend_drain:
             plan = earlier_amendment(plan)
         if plan.options == self.stated_options:
             plan = replace(plan, options=self.options)

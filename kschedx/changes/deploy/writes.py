@@ -300,7 +300,7 @@ class SimulationWriter(Record):
             if is_control_plane(node):  # etcd may lose its quorum, or the last API server may go
                 stop_without_majority(self._world)
             return
-        put_node_step(node, write.old).perform(self.simulation)
+        put_node_action(node, write.old).perform(self.simulation)
 
     def _write_pod(self, pod: Pod, write: Write) -> None:
         world = self._world
@@ -492,8 +492,8 @@ class SimulationWriter(Record):
                 world.enqueue(world.store.pods[key])
 
 
-def put_node_step(node: Node, old: Object | None) -> PutNode:
-    """Return the step that writes a node, with the taint that follows from a cordon."""
+def put_node_action(node: Node, old: Object | None) -> PutNode:
+    """Return the action that writes a node, with the taint that follows from a cordon."""
     if isinstance(old, Node) and old.spec.unschedulable != node.spec.unschedulable:
         node = node.with_cordon(unschedulable=node.spec.unschedulable)
     return PutNode(node)

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import CHANGED
-from kschedx.changes.deploy.writes import put_node_step
+from kschedx.changes.deploy.writes import put_node_action
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.new_pods.already_failing import find_already_failing
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
@@ -91,12 +91,14 @@ def _node_issues(analysis: NewPodAnalysis) -> Sequence[Issue]:
     These changes are simulated on their own, in the cluster as it is before the deployment.
     """
     applied = analysis.applied
-    steps = []
+    actions = []
     for write in applied.plan.sync.writes.values():
         is_accepted_update = write.old and not write.refusals
         if is_accepted_update and isinstance(write.new, Node) and write.changes_spec:
-            steps.append(put_node_step(write.new, write.old))
-    if not steps:
+            actions.append(put_node_action(write.new, write.old))
+    if not actions:
         return ()
-    scenario = PlainChange(applied.control_plane, applied.before, Change((*steps, SettleNewPods())))
+    scenario = PlainChange(
+        applied.control_plane, applied.before, Change((*actions, SettleNewPods()))
+    )
     return simulate_orders(scenario, AssessmentOptions(), find_issues).issues

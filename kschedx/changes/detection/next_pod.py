@@ -145,7 +145,7 @@ class NextPod(Record, dict=True):
             refusals += quota_refusals(pod, quotas.values(), views, idle=ended)
         if refusals:
             return refusals[0]
-        return world.webhooks.lasting_refusal(pod.pod, world.snapshot)
+        return world.webhooks.permanent_refusal(pod.pod, world.snapshot)
 
     @cached_property
     def claim_refusal(self) -> QuotaRefusal | None:

@@ -34,7 +34,7 @@ from kschedx.diagnosis.obstacles.wording import (
     later_obstacle_rows,
     second_obstacle_clause,
 )
-from kschedx.model.api.field_paths import field_at, is_list_step
+from kschedx.model.api.field_paths import field_at, is_list_segment
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import PodOwner
@@ -171,8 +171,10 @@ def _as_risk(name: ObjectName, obstacle: FoundObstacle) -> Risk:
 
 def _field_of(part: TemplatePart) -> SuspectField:
     """Return the main field of a part of the pod's spec, as `check` looks for it in a manifest."""
-    _, *steps = part.paths[0]
-    return suspects.in_pod(*(Where(("name",), s[1:-1]) if is_list_step(s) else s for s in steps))
+    _, *segments = part.paths[0]
+    return suspects.in_pod(
+        *(Where(("name",), s[1:-1]) if is_list_segment(s) else s for s in segments)
+    )
 
 
 def _topic_and_fields(found: Hindrance) -> tuple[RiskTopic, tuple[SuspectField, ...]]:

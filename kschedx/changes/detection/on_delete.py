@@ -16,15 +16,15 @@ from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.revisions import with_restart_annotation
-from kschedx.replay.simulate.change import Apply, Settle, Step, waits_for_deletion
+from kschedx.replay.simulate.change import Action, Apply, Settle, waits_for_deletion
 from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.replay.simulate.run import Result
 from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.simulation import Simulation
 
 
-class ReplaceOldPods(Step):
-    """A simulation step that deletes the outdated pods of workloads with the strategy OnDelete.
+class ReplaceOldPods(Action):
+    """A simulation action that deletes the outdated pods of workloads with the strategy OnDelete.
 
     Each pod is deleted once the replacement of the previous one is Ready.
     """
@@ -58,7 +58,7 @@ class OnDeleteReplacements(Record, dict=True):
     @cached_property
     def result(self) -> Result:
         """The simulation of the change, followed by the replacements."""
-        # Further steps modify a simulation, and the verdict still needs `run`. So repeat it, with
+        # Further actions modify a simulation, and the verdict still needs `run`. So repeat it, with
         # the same order of events, and continue the copy.
         repeated = self.run.scenario.simulate(self.run.world.choices.repeat())
         return repeated.result.continue_with(ReplaceOldPods(self.owners))

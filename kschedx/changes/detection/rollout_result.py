@@ -93,7 +93,9 @@ class RolloutResult(Record):
     @property
     def waits_outside(self) -> bool:
         """Whether the rollout waits for something that is not simulated, such as an analysis."""
-        return self.outcome is RolloutOutcome.HELD and self.analysis.worst.lasting_wait is not None
+        return (
+            self.outcome is RolloutOutcome.HELD and self.analysis.worst.permanent_wait is not None
+        )
 
     @property
     def rows(self) -> tuple[Row, ...]:

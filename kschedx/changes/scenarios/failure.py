@@ -35,15 +35,15 @@ from kschedx.replay.simulate.world import World
 class Failure(Scenario):
     """The scenario in which some nodes fail at the same moment."""
 
-    step: FailNodes
+    action: FailNodes
     timing: Timing = Timing()
 
     def simulate(self, choices: Choices | None = None) -> SimulatedFailure:
         """Simulate the failure in the order of events that `choices` selects."""
         store = self.control_plane.initial_state(self.snapshot).store
-        pods = store.pods.on_nodes(set(self.step.names))
+        pods = store.pods.on_nodes(set(self.action.names))
         change = Change(
-            (self.step, SettleNewPods()),
+            (self.action, SettleNewPods()),
             watched=frozenset(filter(None, map(store.workload_of, pods))),
             conditions=Conditions(self.timing, never_ready=is_bound_to_fail),
         )

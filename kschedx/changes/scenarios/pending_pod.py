@@ -119,7 +119,7 @@ def pending_summary(
     reason = investigation.reason
     if shortage is not None and shortage.others and len(reason.split()) > _MAX_REASON_WORDS:
         short_reason = f"the nodes that it may use have {describe_shortage(shortage, evidence)}"
-        rows.append(Row(Label.NODES, reason, is_replayed=True))
+        rows.append(Row(Label.NODES, reason, is_computed=True))
         return Summary(short_reason, tuple(rows), symptom=symptom)
     shared_cause = investigation.diagnosis.shared_reason(evidence)
     return Summary(reason, tuple(rows), symptom=symptom, shared_cause=shared_cause)

@@ -50,7 +50,7 @@ That keeps the opening sentences within 45 words.
 """
 _STOPPING_VERDICTS: Final = (Verdict.REFUSED, Verdict.STUCK)
 """The verdicts that say that the change does not complete."""
-_LASTING_RISKS: Final = (RiskCode.LOSS, RiskCode.NO_RESTART)
+_PERMANENT_RISKS: Final = (RiskCode.LOSS, RiskCode.NO_RESTART)
 """The risks that leave a workload without some of its pods, now or after their next restart."""
 
 
@@ -250,7 +250,7 @@ class Assessment(Record):
         worst = self.risks[0]
         if self.leading_risk is not worst and worst.cause:
             # The opening sentences give the cause of the lost data instead.
-            yield Row(Label.WHY, worst.cause, is_replayed=True)
+            yield Row(Label.WHY, worst.cause, is_computed=True)
         yield from worst.rows
         yield from self._causes_of_other_losses()
         yield from self._harm_rows()
@@ -267,7 +267,7 @@ class Assessment(Record):
         # As a Why row, a cause would seem to explain what stops the change.
         label = Label.HARM if worst.verdict in _STOPPING_VERDICTS else Label.WHY
         for risk in others:
-            if not risk.effect or risk.code not in _LASTING_RISKS or not risk.cause:
+            if not risk.effect or risk.code not in _PERMANENT_RISKS or not risk.cause:
                 continue
             if risk.workload in explained_workloads or risk.cause in given_causes:
                 continue
@@ -278,7 +278,7 @@ class Assessment(Record):
                 or risk.workload in stuck_workloads
             )
             yield Row(
-                label, f"{risk.workload}: {risk.cause}", is_detail=is_detail, is_replayed=True
+                label, f"{risk.workload}: {risk.cause}", is_detail=is_detail, is_computed=True
             )
             explained_workloads.add(risk.workload)
             given_causes.add(risk.cause)
@@ -293,7 +293,7 @@ class Assessment(Record):
         group_of_worst, *other_groups = groups
         same_as_worst = group_of_worst[1:]
         if same_as_worst and not self._risks_named_with_worst:
-            yield Row(Label.HARM, same_risk_clause(worst, same_as_worst), is_replayed=True)
+            yield Row(Label.HARM, same_risk_clause(worst, same_as_worst), is_computed=True)
 
         shown_singly = []
         for group in other_groups[:_MAX_ROWS]:
@@ -303,7 +303,7 @@ class Assessment(Record):
                 all_have_cause = all(risk.cause for risk in group)
                 cause = (first.shared_cause or first.cause) if all_have_cause else ""
                 text = ": ".join(filter(None, (shared_clause(group), cause)))
-                yield Row(Label.HARM, _with_line(text, first.line), is_replayed=True)
+                yield Row(Label.HARM, _with_line(text, first.line), is_computed=True)
             else:
                 shown_singly.append(first)
 
@@ -312,7 +312,7 @@ class Assessment(Record):
         harms = list(self.risks) if worst_is_harm else others
         for risk in harms:
             text = _with_line(risk.clause if risk.effect else risk.message, risk.line)
-            yield Row(Label.HARM, text, is_detail=risk not in shown_singly, is_replayed=True)
+            yield Row(Label.HARM, text, is_detail=risk not in shown_singly, is_computed=True)
 
     def _risks_not_shown_elsewhere(self) -> list[Risk]:
         """Return the risks that neither the opening sentences nor the table show."""

@@ -86,7 +86,7 @@ def scale_up_rows(scale_up: ScaleUpReport) -> Iterator[Row]:
 
 
 def _autoscaler_row(text: str) -> Row:
-    return Row(Label.AUTOSCALER, text, is_replayed=True)
+    return Row(Label.AUTOSCALER, text, is_computed=True)
 
 
 def _unsure_row(scale_up: ScaleUpReport, why: str, where: str = "") -> Row:

@@ -69,7 +69,7 @@ def _example_row(group: RejectionGroup) -> Row:
     """Return a row with the full cause on the first node of the group."""
     example = inflect(len(group.nodes), "", ", for example")
     text = f"on {group.nodes[0]}{example}: {', and '.join(group.cause.clauses())}"
-    return Row(Label.WHY, text, is_replayed=True)
+    return Row(Label.WHY, text, is_computed=True)
 
 
 _MAX_EVENTS: Final = 3

@@ -505,7 +505,7 @@ class NominationOutdated(Diagnosis):
             free = cause.facts["allocatable"] - cause.facts["used"]
             amount = evidence.unit(resource).amount(max(0, free))
             yield needs_row(resource, evidence)
-            yield Row(Label.FREE, f"{amount} on {self.node}{without}", is_replayed=True)
+            yield Row(Label.FREE, f"{amount} on {self.node}{without}", is_computed=True)
         elif groups and groups[0].cause.code == cause.code:
             yield from rejection_rows([self.node], evidence)
         else:

@@ -98,7 +98,7 @@ def _is_blocked_by_pods(evidence: Evidence) -> bool:
 
 
 def _preemption_row(text: str) -> Row:
-    return Row(Label.PREEMPTION, text, is_replayed=True)
+    return Row(Label.PREEMPTION, text, is_computed=True)
 
 
 def name_pods(keys: Iterable[str], evidence: Evidence) -> str:

@@ -133,7 +133,7 @@ class Culprit(Record):
         # There may be one clause more than changes, for the result, or fewer, for a shared row.
         for text, change in zip_longest(clauses, self.changes):
             if text:
-                rows.append(Row(Label.CHANGED, text, is_replayed=bool(self.result)))
+                rows.append(Row(Label.CHANGED, text, is_computed=bool(self.result)))
             if change and change.autoscaler:
                 rows.append(Row(Label.CHANGED, change.autoscaler))
         return tuple(rows)

@@ -126,7 +126,7 @@ def likeliest_change(
 
 def _rank_by_refusals(change: TemplateFieldChange, refusals: str) -> tuple[bool, ...]:
     """Rank a change by whether the API server's messages name its field, or that field's parent."""
-    steps = [str(step) for step in change.steps]
+    steps = [str(step) for step in change.segments]
     field = steps[-1]
     parent = steps[-2] if len(steps) > 1 else ""
     return field in refusals, is_request_change(change), bool(parent) and parent in refusals

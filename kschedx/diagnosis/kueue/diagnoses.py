@@ -188,7 +188,7 @@ class AdmissibleNow(AdmissionDiagnosis):
         # With partial admission, Kueue admits fewer pods than the job asks for.
         admitted_pods = f"{count} of its {wanted} pods" if count < wanted else "it"
         text = f"{evidence.queue_name} has room for {admitted_pods}{clauses.in_flavors(evidence)}"
-        yield Row(Label.QUOTA, text, is_replayed=True)
+        yield Row(Label.QUOTA, text, is_computed=True)
         if verdict.checks:
             checks = noun_and_names("admission check", verdict.checks)
             yield Row(Label.UNSURE, f"it must then pass {checks}, which is not simulated")
@@ -263,7 +263,7 @@ class EvictsOthers(AdmissionDiagnosis):
         # `admitted_later` says whether this Workload gets the freed quota. It costs further
         # replays, for which an overview of all jobs (`reuses_attempts`) has no time.
         if not (evidence.kueue.reuses_attempts or evidence.admitted_later):
-            yield Row(Label.THEN, "another workload takes the freed quota first", is_replayed=True)
+            yield Row(Label.THEN, "another workload takes the freed quota first", is_computed=True)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         is_next = not evidence.kueue.reuses_attempts and evidence.admitted_later
@@ -322,7 +322,7 @@ class BehindTheHead(AdmissionDiagnosis):
             yield Row(Label.THEN, f"it lacks quota too: {clauses.describe_shortfall(evidence)}")
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        if diagnose_admission(evidence.evidence_about(self.head)).lasting:
+        if diagnose_admission(evidence.evidence_about(self.head)).is_permanent:
             return STAYS
         return waiting_outlook(f"{evidence.name(self.head)} is admitted")
 

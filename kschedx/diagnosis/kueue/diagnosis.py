@@ -15,7 +15,7 @@ from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
 class AdmissionDiagnosis(BaseDiagnosis[AdmissionEvidence]):
     """One reason why a workload waits for Kueue."""
 
-    lasting: ClassVar[bool] = False
+    is_permanent: ClassVar[bool] = False
     """Whether the problem stays until somebody changes the workload or its queue."""
     awaits_kueue: ClassVar[bool] = False
     """Whether the next step is up to Kueue's controller."""
@@ -26,4 +26,4 @@ class AdmissionDiagnosis(BaseDiagnosis[AdmissionEvidence]):
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         """Return what happens if nobody acts; None if that is not known."""
-        return STAYS if self.lasting else None
+        return STAYS if self.is_permanent else None

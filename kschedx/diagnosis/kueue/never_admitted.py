@@ -3,8 +3,8 @@
 Each class is one answer to "why is my Job still suspended?", such as "namespace ml has no
 LocalQueue gpu". Its `recognize` returns an instance if the diagnosis applies to the evidence, which
 holds kschedx's computation of what Kueue would decide. `reason`, `rows` and `outlook` then give the
-answer's headline, its labelled lines, and what happens if nobody acts. `lasting` marks a problem
-that stays until somebody changes the workload or its queue.
+answer's headline, its labelled lines, and what happens if nobody acts. `is_permanent` marks a
+problem that stays until somebody changes the workload or its queue.
 """
 
 import enum
@@ -43,7 +43,7 @@ class NoWorkload(AdmissionDiagnosis):
     helps = "Create the missing priority class or pods, or read Kueue's log."
     fixed_reason = "{cause}"
     fixed_shared_reason = "it has no Workload in Kueue: {cause}"
-    lasting = True
+    is_permanent = True
     state: ClassVar[str] = "has no Workload in Kueue"
 
     cause: str
@@ -155,7 +155,7 @@ class LocalQueueMissing(AdmissionDiagnosis):
 
     code = "local-queue-missing"
     helps = "Name a LocalQueue of the same namespace, or create one."
-    lasting = True
+    is_permanent = True
 
     local_queue: str
     """The name that the workload gives; empty if it lacks the queue label."""
@@ -187,7 +187,7 @@ class QueueInactive(AdmissionDiagnosis):
     code = "queue-inactive"
     helps = "The queue's administrator has to repair the queue."
     fixed_reason = "{cause}"
-    lasting = True
+    is_permanent = True
 
     cause: str
     detail: str = ""
@@ -227,7 +227,7 @@ class InvalidRequests(AdmissionDiagnosis):
 
     code = "invalid-requests"
     helps = "Correct the requests and limits, and create the workload again."
-    lasting = True
+    is_permanent = True
 
     resources: tuple[str, ...]
     bound: str
@@ -252,7 +252,7 @@ class ResourceNotCovered(AdmissionDiagnosis):
 
     code = "resource-not-covered"
     helps = "Cover the resource in the queue, or exclude it in Kueue's settings."
-    lasting = True
+    is_permanent = True
 
     resources: tuple[str, ...]
 
@@ -299,7 +299,7 @@ class LargerThanQuota(AdmissionDiagnosis):
 
     code = "larger-than-quota"
     helps = "Run fewer pods at once, use a larger queue, or raise the quota."
-    lasting = True
+    is_permanent = True
 
     flavor: str
     resource: str
@@ -339,7 +339,7 @@ class NoSuitableFlavor(AdmissionDiagnosis):
 
     code = "no-suitable-flavor"
     helps = "Tolerate the flavor's taint, or correct the pods' node selector."
-    lasting = True
+    is_permanent = True
 
     pod_set: str
 

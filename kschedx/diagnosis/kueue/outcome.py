@@ -56,7 +56,11 @@ def admission_outcome(
     ignores_other_jobs = after.ignores_other_jobs
     if not ignores_other_jobs and (not after.waits or after.admitted_later):
         return _outcome_with_quota(outcome, end_state, after)
-    if ignores_other_jobs and not diagnosis.lasting and (after.current_attempt or not after.waits):
+    if (
+        ignores_other_jobs
+        and not diagnosis.is_permanent
+        and (after.current_attempt or not after.waits)
+    ):
         stop = None
         if after.fit and after.fit.unplaced:
             stop = Stop(StopCode.NO_NODE, reason=after.fit.reason)

@@ -146,7 +146,7 @@ def flavor_rows(evidence: AdmissionEvidence, skipped_flavor: str = "") -> Iterat
                 f"can give at most {evidence.unit(misfit).amount(misfit.maximum)}"
             )
         elif isinstance(misfit, QuotaInUse):
-            # A lasting reason about the same flavor says more, so it is not overwritten.
+            # A permanent reason about the same flavor says more, so it is not overwritten.
             free = evidence.unit(misfit).amount(misfit.free)
             reasons.setdefault(misfit.flavor, f"has {free} free")
     texts = [f"flavor {name} {text}" for name, text in reasons.items() if name != skipped_flavor]
@@ -201,13 +201,13 @@ def node_fit_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     if fit is None or fit_now is None:
         yield Row(Label.UNSURE, "whether its pods would fit the nodes", is_detail=True)
     elif fit.is_blocked:
-        yield Row(Label.THEN, f"quota alone would not help: {fit.reason}", is_replayed=True)
+        yield Row(Label.THEN, f"quota alone would not help: {fit.reason}", is_computed=True)
     elif fit.rescue_clause:
-        yield Row(Label.NODES, f"{fit.reason}, but {fit.rescue_clause}", is_replayed=True)
+        yield Row(Label.NODES, f"{fit.reason}, but {fit.rescue_clause}", is_computed=True)
     else:
         pods = inflect(fit.wanted, "its pod", f"its {fit.wanted} pods")
         when = "only once other workloads have finished" if fit_now.unplaced else "now"
-        yield Row(Label.NODES, f"{pods} would fit {when}", is_detail=True, is_replayed=True)
+        yield Row(Label.NODES, f"{pods} would fit {when}", is_detail=True, is_computed=True)
 
 
 def unsure_rows(evidence: AdmissionEvidence, in_headline: UncheckedPart | None) -> Iterator[Row]:

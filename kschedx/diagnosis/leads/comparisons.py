@@ -26,7 +26,7 @@ from kschedx.diagnosis.leads.changes import can_cause, is_mentioned_in, suspect_
 from kschedx.diagnosis.leads.lead import Lead, LeadFacts
 from kschedx.diagnosis.meant_values import MeantValue
 from kschedx.model.api.core import ServiceAccount
-from kschedx.model.api.field_paths import field_at, is_list_step, with_field
+from kschedx.model.api.field_paths import field_at, is_list_segment, with_field
 from kschedx.model.api.json_patch import as_document, escape_key
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
@@ -517,8 +517,8 @@ def wrong_new_values(
         if change.after in ("", HIDDEN_VALUE):
             continue
         new_value, old_value = _new_and_old_value(change)
-        path = change.steps
-        pointer_pattern = "/".join(_as_pattern(step) for step in path[-2:])
+        path = change.segments
+        pointer_pattern = "/".join(_as_pattern(segment) for segment in path[-2:])
         values = field_at(spec, path)
         if isinstance(values, list | tuple) and new_value in values:  # point at the changed item
             pointer_pattern = rf"{path[-1]}/\d+"
@@ -541,9 +541,9 @@ def wrong_new_values(
             yield change, MeantValue(f"key of {path[-2]}", path[-1], old_key, path[-2])
 
 
-def _as_pattern(step: str) -> str:
-    """Return a regular expression for one step of a field's path in a JSON pointer."""
-    return r"\d+" if is_list_step(step) else re.escape(escape_key(step))
+def _as_pattern(segment: str) -> str:
+    """Return a regular expression for one segment of a field's path in a JSON pointer."""
+    return r"\d+" if is_list_segment(segment) else re.escape(escape_key(segment))
 
 
 def _new_and_old_value(change: TemplateFieldChange) -> tuple[str, str]:
@@ -568,6 +568,6 @@ def _replaced_key(added: TemplateFieldChange, changes: Sequence[TemplateFieldCha
     """Return the old key if `added` only renames a key of a mapping; otherwise ""."""
     for change in changes:
         removes_same_value = not change.after and change.before == added.after
-        if removes_same_value and change.steps[:-1] == added.steps[:-1]:
-            return change.steps[-1]
+        if removes_same_value and change.segments[:-1] == added.segments[:-1]:
+            return change.segments[-1]
     return ""

@@ -55,7 +55,7 @@ def culprit_rows(obstacle: PodObstacle, label: Label) -> Iterator[Row]:
     """Yield a row for each change that is to blame. `label` is Cause or Changed."""
     for change in obstacle.culprit:
         follows = Label.THEN if obstacle.condition else None
-        yield Row(label, change.message, is_replayed=True, sorts_as=follows)
+        yield Row(label, change.message, is_computed=True, sorts_as=follows)
 
 
 def later_obstacle_rows(obstacles: Sequence[FoundObstacle], label: Label) -> Iterator[Row]:
@@ -63,7 +63,7 @@ def later_obstacle_rows(obstacles: Sequence[FoundObstacle], label: Label) -> Ite
     for before, obstacle in pairwise(obstacles):
         symptom = _symptom(obstacle.found, before.stage)
         text = f"{obstacle.condition}, it {symptom}: {obstacle.cause}{_details(obstacle.found)}"
-        yield Row(Label.THEN, text, is_replayed=True)
+        yield Row(Label.THEN, text, is_computed=True)
         yield from culprit_rows(obstacle, label)
 
 

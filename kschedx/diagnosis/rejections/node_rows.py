@@ -104,7 +104,7 @@ def name_or_count_nodes(nodes: Sequence[str], evidence: Evidence) -> str:
 
 
 def _row(text: str) -> Row:
-    return Row(Label.NODES, text, is_replayed=True)
+    return Row(Label.NODES, text, is_computed=True)
 
 
 def _unavailable_nodes(evidence: Evidence) -> Collection[str]:

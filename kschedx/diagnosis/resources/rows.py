@@ -223,11 +223,11 @@ def _closest_node_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
         f"{join_all(amounts)} on the closest node, "
         f"{shortage.closest_node}{_by_requests_note(lacks)}"
     )
-    yield Row(Label.FREE, text, is_replayed=True)
+    yield Row(Label.FREE, text, is_computed=True)
     if shortage.is_scattered:
         text = f"the {len(shortage.nodes)} nodes have enough in total, but no single one has"
         # If every node lacks the same resource, the total would distract from that.
-        yield Row(Label.FREE, text, is_detail=bool(shortage.short_everywhere), is_replayed=True)
+        yield Row(Label.FREE, text, is_detail=bool(shortage.short_everywhere), is_computed=True)
 
 
 def _by_requests_note(resources: Iterable[str]) -> str:
@@ -298,7 +298,7 @@ def _free_row(shortage: Shortage, resources: Sequence[str], evidence: Evidence, 
             # A suffix such as "m" or "Gi" already shows which resource is meant.
             totals.append(unit.number(total) if unit.suffix else unit.amount(total))
         text += f", {join_all(totals)} in total"
-    return Row(Label.FREE, text, is_replayed=True)
+    return Row(Label.FREE, text, is_computed=True)
 
 
 def _slots_row(shortage: Shortage, place: str) -> Row:
@@ -308,7 +308,7 @@ def _slots_row(shortage: Shortage, place: str) -> Row:
     if len(sizes) > 1:
         limit = f"{min(sizes)} to {limit}"
     per_node = inflect(len(shortage.causes_by_resource[PODS]), "", " each")
-    return Row(Label.FREE, f"no pod slot {place} (maximum {limit}{per_node})", is_replayed=True)
+    return Row(Label.FREE, f"no pod slot {place} (maximum {limit}{per_node})", is_computed=True)
 
 
 def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
@@ -334,7 +334,7 @@ def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence)
         ]
         if usable:
             text += f", and at most {join_all(usable)} after its DaemonSets"
-        yield Row(Label.FOUND, text, is_replayed=True)
+        yield Row(Label.FOUND, text, is_computed=True)
     for name, size in sizes.items():
         pods = [pod for pod in nodes[name].daemon_pods if pod.requests.get(name)]
         if pods and shortage.need(name) <= size:

@@ -9,19 +9,19 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 Path = tuple[str, ...]
-"""The steps that lead to a field. A step is a map's key, or "[NAME]" or "[INDEX]" in a list."""
+"""A field's path. A segment is a map's key, or "[NAME]" or "[INDEX]" in a list."""
 _ITEM_KEYS: Final = ("name", "containerPort", "port", "mountPath", "devicePath", "topologyKey")
 """The fields that can hold the NAME of a list's item. Kubernetes uses them as merge keys."""
 
 
-def is_list_step(step: str) -> bool:
-    """Return whether a step of a path stands for an item of a list."""
-    return step.startswith("[")
+def is_list_segment(segment: str) -> bool:
+    """Return whether a segment of a path stands for an item of a list."""
+    return segment.startswith("[")
 
 
-def _find_index(items: list[Any], step: str) -> int | None:
+def _find_index(items: list[Any], segment: str) -> int | None:
     """Return the index of the item that "[NAME]" or "[INDEX]" refers to; None if there is none."""
-    name = step[1:-1]
+    name = segment[1:-1]
     # Names come first, because a name can be a number, such as a port.
     for index, item in enumerate(items):
         if isinstance(item, dict) and any(str(item.get(key)) == name for key in _ITEM_KEYS):
@@ -29,17 +29,17 @@ def _find_index(items: list[Any], step: str) -> int | None:
     return int(name) if name.isdecimal() and int(name) < len(items) else None
 
 
-def _find_key(value: Any, step: str) -> Any:
-    """Return the key or index in `value` that a step refers to; None if `value` lacks it."""
-    if isinstance(value, list) and is_list_step(step):
-        return _find_index(value, step)
-    return step if isinstance(value, dict) and step in value else None
+def _find_key(value: Any, segment: str) -> Any:
+    """Return the key or index in `value` that a segment refers to; None if `value` lacks it."""
+    if isinstance(value, list) and is_list_segment(segment):
+        return _find_index(value, segment)
+    return segment if isinstance(value, dict) and segment in value else None
 
 
 def resolve_path_keys(document: Any, path: Path) -> tuple[str | int, ...]:
     """Turn a path into plain keys and indexes, such as ("spec", "containers", 0, "image").
 
-    The result ends before the first step that the document lacks.
+    The result ends before the first segment that the document lacks.
     """
     if not path:
         return ()
@@ -51,8 +51,8 @@ def resolve_path_keys(document: Any, path: Path) -> tuple[str | int, ...]:
 
 def field_at(document: Any, path: Path) -> Any:
     """Return the value of a field; None if the document lacks it."""
-    for step in path:
-        if (key := _find_key(document, step)) is None:
+    for segment in path:
+        if (key := _find_key(document, segment)) is None:
             return None
         document = document[key]
     return document
@@ -66,26 +66,26 @@ def with_field(document: Any, path: Path, value: Any) -> Any:
     """
     if not path:
         return value
-    step = path[0]
-    key = _find_key(document, step)
+    segment = path[0]
+    key = _find_key(document, segment)
     if key is None:
-        is_inside_missing_item = is_list_step(step) and len(path) > 1
+        is_inside_missing_item = is_list_segment(segment) and len(path) > 1
         if value is None or is_inside_missing_item:
             return document
 
     old_child = None if key is None else document[key]
     new_child = with_field(old_child, path[1:], value)
     removes_child = value is None and not new_child
-    if is_list_step(step):
+    if is_list_segment(segment):
         items = document if isinstance(document, list) else []
         index = len(items) if key is None else key
         replacement = [] if removes_child else [new_child]
         return [*items[:index], *replacement, *items[index + 1 :]]
 
     fields = dict(document) if isinstance(document, dict) else {}
-    fields[step] = new_child
+    fields[segment] = new_child
     if removes_child:
-        del fields[step]
+        del fields[segment]
     return fields
 
 

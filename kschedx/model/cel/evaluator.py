@@ -74,14 +74,14 @@ NodeFunction = Callable[[Scope], object]
 """A function that evaluates one node of the syntax tree."""
 
 
-class _PathStep(NamedTuple):
+class _PathSegment(NamedTuple):
     """One field selection or index in a path such as `a.b[c]`."""
 
     get_key: NodeFunction
     is_optional: bool
-    """Whether the step is written `.?b` or `[?c]`, so that a missing key is not an error."""
+    """Whether the segment is written `.?b` or `[?c]`, so that a missing key is not an error."""
     is_presence_test: bool
-    """Whether the step only tests if the key exists, as the last step of `has(a.b)` does."""
+    """Whether the segment only tests if the key exists, as the last segment of `has(a.b)` does."""
 
 
 class _LazyVariable(NamedTuple):
@@ -242,34 +242,36 @@ class Planner:
             return lambda scope: _read_variable(scope, name)
         if isinstance(node, Call) and node.function == tree.IF:
             return self.plan_conditional(node)
-        # The last step of a path is at the top of the tree, so the steps are found backwards.
-        steps = []
+        # The last segment of a path is at the top of the tree, so the segments are found backwards.
+        segments = []
         start = node
         while start not in self.checked.qualified_names:
             if isinstance(start, Select):
                 get_key = _plan_constant(start.field)
-                steps.append(
-                    _PathStep(get_key, is_optional=False, is_presence_test=start.is_presence_test)
+                segments.append(
+                    _PathSegment(
+                        get_key, is_optional=False, is_presence_test=start.is_presence_test
+                    )
                 )
                 start = start.operand
             elif isinstance(start, Call) and start.function in _INDEX_OPERATORS:
                 get_key = self.plan_read(start.args[1])
                 is_optional = start.function != tree.INDEX
-                steps.append(_PathStep(get_key, is_optional, is_presence_test=False))
+                segments.append(_PathSegment(get_key, is_optional, is_presence_test=False))
                 start = start.args[0]
             else:
                 break
-        if not steps:  # the node is no path, but for example a call
+        if not segments:  # the node is no path, but for example a call
             return self.plan(node)
-        return self.path(self.plan_read(start), steps[::-1])
+        return self.path(self.plan_read(start), segments[::-1])
 
-    def path(self, start: NodeFunction, steps: list[_PathStep]) -> NodeFunction:
-        """Return a function that evaluates `start`, and then looks up each step's key in turn.
+    def path(self, start: NodeFunction, segments: list[_PathSegment]) -> NodeFunction:
+        """Return a function that evaluates `start`, and then looks up each segment's key in turn.
 
-        From the first optional value or step on, a missing key is not an error, and the result is
-        an optional.
+        From the first optional value or segment on, a missing key is not an error, and the result
+        is an optional.
         """
-        result_if_missing = False if steps[-1].is_presence_test else Optional()
+        result_if_missing = False if segments[-1].is_presence_test else Optional()
 
         def walk(scope: Scope) -> object:
             value = start(scope)
@@ -278,11 +280,11 @@ class Planner:
                 if not value.content:
                     return result_if_missing
                 value = value.content[0]
-            for get_key, step_is_optional, is_presence_test in steps:
+            for get_key, segment_is_optional, is_presence_test in segments:
                 key = get_key(scope)
                 item = _look_up(value, key)
-                is_optional = is_optional or step_is_optional
-                # Each step costs 1, except for an optional one that finds nothing.
+                is_optional = is_optional or segment_is_optional
+                # Each segment costs 1, except for an optional one that finds nothing.
                 if item or is_presence_test or not is_optional:
                     scope.meter.add(1)
                 if is_presence_test:
@@ -404,9 +406,9 @@ class Planner:
         """Return a function that runs a loop, which a macro such as all() has expanded to.
 
         The loop's accumulator starts as `start`. For each item, the loop stops if `condition` is
-        false, and otherwise sets the accumulator to `step`. The loop's value is `result`.
+        false, and otherwise sets the accumulator to `segment`. The loop's value is `result`.
         """
-        get_items, start, condition, step, result = map(self.plan, children(node))
+        get_items, start, condition, segment, result = map(self.plan, children(node))
 
         def run_loop(scope: Scope) -> object:
             items = get_items(scope)
@@ -433,7 +435,7 @@ class Planner:
                 if condition(loop_scope) is False:
                     break
                 try:
-                    names[node.accumulator] = step(loop_scope)
+                    names[node.accumulator] = segment(loop_scope)
                 except EvaluationError as error:
                     # A later item may still decide all() or exists(), despite this error.
                     names[node.accumulator] = error

@@ -22,7 +22,7 @@ class DriftRule(Record, kw_only=True):
     noun: str
     """The tool's word for an application, such as "Helm release"."""
     where_to_change: str
-    """The advice on where to make a lasting change. "{}" stands for the application."""
+    """The advice on where to make the change instead. "{}" stands for the application."""
     undoes: str = ""
     """The text that follows `where_to_change` if the tool undoes a patch."""
     keeps: str = ""

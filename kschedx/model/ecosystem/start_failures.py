@@ -75,7 +75,7 @@ POD_SPEC_ERRORS: Final = frozenset(
 
 A rollback may cure such an error just as well as the advice does.
 """
-LASTING_ERRORS: Final[frozenset[Meaning | str]] = frozenset(
+PERMANENT_ERRORS: Final[frozenset[Meaning | str]] = frozenset(
     (
         "InvalidImageName",
         "ErrImageNeverPull",

@@ -119,16 +119,16 @@ class CustomResource(Object, frozen=True, kw_only=True):
 @lru_cache(maxsize=4096)
 def split_path(path: str) -> tuple[str, ...]:
     """Split a path at its dots, except those after a backslash."""
-    return tuple(step.replace("\\", "") for step in re.split(r"(?<!\\)\.", path))
+    return tuple(segment.replace("\\", "") for segment in re.split(r"(?<!\\)\.", path))
 
 
 def value_at(value: Any, path: str) -> Any:
     """Return what nested dicts and lists hold at a path such as "ports.0.name"; None if nothing."""
-    for step in split_path(path):
-        if isinstance(value, list) and step.isdecimal():
-            value = value[int(step)] if int(step) < len(value) else None
+    for segment in split_path(path):
+        if isinstance(value, list) and segment.isdecimal():
+            value = value[int(segment)] if int(segment) < len(value) else None
         else:
-            value = value.get(step) if isinstance(value, dict) else None
+            value = value.get(segment) if isinstance(value, dict) else None
     return value
 
 
@@ -197,13 +197,13 @@ def _kept_paths(group: str, kind: str) -> dict[str, Leaf]:
 
 def _add_to_shape(shape: Shape, path: str, leaf: Leaf) -> None:
     """Add one field to `shape`, with its parents. Each "[]" in `path` stands for a list."""
-    *steps, last = split_path(path)
+    *segments, last = split_path(path)
     parent: Any = shape
-    for step in steps:
+    for segment in segments:
         empty_child: Any = {}
-        for _ in range(step.count("[]")):
+        for _ in range(segment.count("[]")):
             empty_child = [empty_child]
-        parent = parent.setdefault(step.replace("[]", ""), empty_child)
+        parent = parent.setdefault(segment.replace("[]", ""), empty_child)
         while isinstance(parent, list):
             parent = parent[0]
     parent[last.removesuffix("[]")] = [leaf] if last.endswith("[]") else leaf
@@ -293,16 +293,16 @@ def change_pod_setting(setting: str, value: Any, change: Callable[[PodSpec], Pod
     WrongTypeError if `value` has the wrong type.
     """
     setting = SELECTOR if setting == LABELS else setting  # both are maps of labels
-    steps = [] if setting == POD_SPEC else setting.split(".")
+    segments = [] if setting == POD_SPEC else setting.split(".")
     # Wrap the value in a pod spec. Resources need a container around them.
-    for step in reversed(steps):
-        value = {"containers": [{step: value}]} if step == RESOURCES else {step: value}
+    for segment in reversed(segments):
+        value = {"containers": [{segment: value}]} if segment == RESOURCES else {segment: value}
     plain = as_document(change(_convert_to_type(value, PodSpec)))
     # Unwrap it again.
     if setting == RESOURCES:
         plain = plain["containers"][0]
-    for step in steps:
-        plain = plain.get(step, {})
+    for segment in segments:
+        plain = plain.get(segment, {})
     return plain or _EMPTY_VALUE_TYPES.get(setting, dict)()
 
 

@@ -165,7 +165,7 @@ def fix_json(fix: Fix) -> FixJson:
         replayed=fix.is_simulated,
         outcome=trial.outcome,
         is_estimate=trial.is_estimate,
-        harm=fix.harm,
+        harm=fix.veto,
         dips=trial.price.dips,
         rule=fix.rule,
         added_nodes=delivery.added_nodes,

@@ -35,7 +35,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.admission import AdmissionExplanation, QuotaHolder
 from kschedx.output.reports.candidates import RankedCandidate, Shortlist
 from kschedx.output.reports.preempt_sentences import (
-    describe_lasting_harm,
+    describe_permanent_harm,
     describe_progress,
     describe_victim_count,
 )
@@ -275,11 +275,13 @@ class PreemptReport(PodReport, kw_only=True):
         if outcome.not_checked:
             return f"It is not known whom {rollout} would evict."
         victims = describe_victim_count(outcome.harm.fewest, outcome.harm.most)
-        return self._with_lasting_harm(f"In {rollout}, {victims}.")
+        return self._with_permanent_harm(f"In {rollout}, {victims}.")
 
-    def _with_lasting_harm(self, sentence: str) -> str:
+    def _with_permanent_harm(self, sentence: str) -> str:
         """Return the sentence, and another on the workloads that do not recover, if any."""
-        harm = describe_lasting_harm(self.outcome_of_evictions, self.left_short, self.victim_table)
+        harm = describe_permanent_harm(
+            self.outcome_of_evictions, self.left_short, self.victim_table
+        )
         return f"{sentence} {harm}".rstrip()
 
     def _verdict_without_dry_run(self) -> str:
@@ -358,7 +360,7 @@ class PreemptReport(PodReport, kw_only=True):
         else:
             progress = describe_progress(outcome, self._subject)
             victims = describe_victim_count(outcome.harm.fewest, outcome.harm.most)
-        return self._with_lasting_harm(f"{progress}, and {victims}.")
+        return self._with_permanent_harm(f"{progress}, and {victims}.")
 
     def _verdict_without_node(self) -> str:
         """Return the verdict if the dry run finds no node."""

@@ -26,7 +26,7 @@ _MAY_STAY_DOWN: Final = ("may {then}stay down", "may {then}stay down")
 _MAY_STAY_SHORT: Final = ("may {then}stay short of pods", "may {then}stay short of pods")
 _MAY_FAIL: Final = ("may {then}fail", "may {then}fail")
 _MAY_BE_GONE: Final = ("may {then}be gone for good", "may {then}be gone for good")
-_LASTING_HARMS: Final = (
+_PERMANENT_HARMS: Final = (
     _STAYS_DOWN,
     _FAILS,
     _IS_GONE,
@@ -36,9 +36,9 @@ _LASTING_HARMS: Final = (
     _MAY_BE_GONE,
     _MAY_STAY_SHORT,
 )
-"""The words for lasting harm to one workload and to several, the worst first."""
+"""The words for permanent harm to one workload and to several, the worst first."""
 _MAX_HARMS: Final = 2
-"""How many kinds of lasting harm the verdict names. The table of victims has the others."""
+"""How many kinds of permanent harm the verdict names. The table of victims has the others."""
 
 
 def describe_progress(outcome: Outcome, subject: str) -> str:
@@ -67,7 +67,7 @@ def describe_victim_count(fewest: int, most: int) -> str:
     return f"{pods} {inflect(most, 'is', 'are')} evicted"
 
 
-def describe_lasting_harm(
+def describe_permanent_harm(
     outcome: Outcome | None, left_short: Sequence[Effect], table: VictimTable
 ) -> str:
     """Return a sentence such as "Deployment shop/cart then stays down."; empty without such harm.
@@ -75,10 +75,10 @@ def describe_lasting_harm(
     `left_short` has the workloads that are meant to keep running, and would lack pods.
     """
     workloads_by_harm: dict[tuple[str, str], list[ObjectName]] = {}
-    for workload, harm in dict(_lasting_harms(outcome, left_short, table)).items():
+    for workload, harm in dict(_permanent_harms(outcome, left_short, table)).items():
         workloads_by_harm.setdefault(harm, []).append(workload)
     clauses: list[str] = []
-    for harm in sorted(workloads_by_harm, key=_LASTING_HARMS.index)[:_MAX_HARMS]:
+    for harm in sorted(workloads_by_harm, key=_PERMANENT_HARMS.index)[:_MAX_HARMS]:
         workloads = workloads_by_harm[harm]
         names = join_few_names([_name(workload) for workload in workloads])
         then = "" if clauses else "then "
@@ -87,7 +87,7 @@ def describe_lasting_harm(
     return f"{sentence[:1].upper()}{sentence[1:]}." if sentence else ""
 
 
-def _lasting_harms(
+def _permanent_harms(
     outcome: Outcome | None, left_short: Sequence[Effect], table: VictimTable
 ) -> Iterator[tuple[ObjectName, tuple[str, str]]]:
     """Yield each workload that does not recover from the evictions, with the words for that."""

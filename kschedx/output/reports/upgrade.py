@@ -98,7 +98,7 @@ class RolloutReport(SimulationReport, kw_only=True):
     """
     avoid: tuple[Fix, ...] = ()
     """Fixes that would let the rollout complete, but are harmful."""
-    ends_well: Hidden[bool] = False
+    is_ok_but_for_doubts: Hidden[bool] = False
     """Whether the verdict would be OK if everything that was not checked is harmless."""
     long_grace: Hidden[bool] = False
     """Whether the simulated times assume that pods use all of a long termination grace period."""
@@ -225,7 +225,7 @@ class RolloutSummary(Record):
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that this rollout touches."""
     assessment: Assessment = Assessment()
-    ends_well: Hidden[bool] = False
+    is_ok_but_for_doubts: Hidden[bool] = False
     """Whether the verdict would be OK if everything that was not checked is harmless."""
 
     @published

@@ -82,7 +82,7 @@ from kschedx.replay.apiserver.validation.preconditions import (
     uid_without_object,
 )
 from kschedx.replay.apiserver.validation.refusals import as_invalid, is_placeholder, problems_of
-from kschedx.replay.apiserver.validation.rules import Steps
+from kschedx.replay.apiserver.validation.rules import Segments
 from kschedx.replay.apiserver.write import DryRunResult, Write, schema_in
 
 PROTECTED_NAMESPACES: Final = ("default", "kube-public", "kube-system")
@@ -287,7 +287,7 @@ class Server:
         unknown = tuple(
             as_invalid(violation, ValidationFault.UNKNOWN_FIELD)
             for violation in check.unknown
-            if violation.steps in sent_paths
+            if violation.segments in sent_paths
         )
         if check.repeated and method.is_server_side_apply(self._owners(named)):
             problems += map(as_invalid, check.repeated)
@@ -326,7 +326,7 @@ class Server:
             if method.tool or was_applied_by_kubectl:
                 yield from dropped_resource_version(named, known.document)
 
-    def _unknown_fields_sent(self, named: RequestedObject, method: WriteMethod) -> set[Steps]:
+    def _unknown_fields_sent(self, named: RequestedObject, method: WriteMethod) -> set[Segments]:
         """Return the paths of a manifest's unknown fields, except the nulls that the tool drops."""
         manifest = dict(named.manifest or {})
         known = self._find(named)
@@ -338,7 +338,7 @@ class Server:
             manifest = without_ignored_nulls(manifest, None, schema)
         elif method.may_be_client_side_apply:
             manifest = without_ignored_nulls(manifest, known and known.document, schema)
-        return {violation.steps for violation in SchemaCheck(manifest, schema).unknown}
+        return {violation.segments for violation in SchemaCheck(manifest, schema).unknown}
 
     def _owners(self, named: RequestedObject) -> FieldOwners:
         if (known := self._find(named)) is None:

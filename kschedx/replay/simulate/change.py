@@ -1,9 +1,9 @@
-"""The input of a simulation: a `Change`, which is a list of steps that are done to a cluster.
+"""The input of a simulation: a `Change`, which is a list of actions that are done to a cluster.
 
 For example, a rollout is `Apply` with the new Deployment, followed by `Settle`, which lets the
 controllers, the scheduler and the kubelets react. Drains, deployments of manifests and tests of a
-fix differ from that only in their steps. This file has the common steps. A more elaborate one, such
-as a drain, is a subclass of `Step` in the module that simulates it.
+fix differ from that only in their actions. This file has the common actions. A more elaborate one,
+such as a drain, is a subclass of `Action` in the module that simulates it.
 """
 
 from __future__ import annotations
@@ -30,28 +30,28 @@ from kschedx.replay.simulate.taint_eviction import evicting_taints, plan_evictio
 from kschedx.replay.simulate.world import World
 
 
-class Step(Record):
+class Action(Record):
     """One thing that a person or a program does to the cluster."""
 
     def perform(self, simulation: Simulation) -> object:
-        """Carry out the step. Return its entry in `Result.step_results`, which is usually None."""
+        """Carry out the action. Return its entry in `Result.action_results`, usually None."""
         raise NotImplementedError
 
 
 class Change(Record):
-    """The steps of one simulation, and the conditions under which they are taken."""
+    """The actions of one simulation, and the conditions under which they are taken."""
 
-    steps: tuple[Step, ...]
+    actions: tuple[Action, ...]
     subjects: frozenset[Owner] = frozenset()
-    """The workloads that the steps change on purpose. Their lost pods do not count as harm."""
+    """The workloads that the actions change on purpose. Their lost pods do not count as harm."""
     watched: frozenset[Owner] = frozenset()
     """Workloads besides the `subjects` for whose pods other orders of events are tried."""
     conditions: Conditions = Conditions()
-    setup: tuple[Step, ...] = ()
-    """Steps that are taken first, before the scheduler has tried any pod that is Pending."""
+    setup: tuple[Action, ...] = ()
+    """Actions that are taken first, before the scheduler has tried any pod that is Pending."""
 
 
-class Settle(Step):
+class Settle(Action):
     """Run the simulation until nothing changes any more, or until `until` returns True."""
 
     until: Callable[[World], bool] | None = None
@@ -61,7 +61,7 @@ class Settle(Step):
         simulation.run(until)
 
 
-class Wait(Step):
+class Wait(Action):
     """Run the simulation for a number of seconds."""
 
     seconds: Seconds
@@ -74,7 +74,7 @@ class Wait(Step):
         simulation.run(until=lambda: world.now >= end_time)
 
 
-class Apply(Step):
+class Apply(Action):
     """Create or change workloads, in this order."""
 
     workloads: tuple[Workload, ...]
@@ -105,7 +105,7 @@ class Apply(Step):
                 world.delete(live.key, why=Deleted.OLD_AND_NOT_READY.of())
 
 
-class Resync(Step):
+class Resync(Action):
     """Let a workload's controllers try again, as they do after a refusal from before the start."""
 
     owner: Owner
@@ -118,7 +118,7 @@ class Resync(Step):
         simulation.run(None)
 
 
-class MarkNew(Step):
+class MarkNew(Action):
     """Treat workloads as just created. A Job then creates all its pods, and not only lost ones."""
 
     owners: tuple[Owner, ...]
@@ -127,7 +127,7 @@ class MarkNew(Step):
         simulation.world.new_workloads.update(self.owners)
 
 
-class DeleteWorkload(Step):
+class DeleteWorkload(Action):
     """Delete a workload. The garbage collector deletes its ReplicaSets and pods."""
 
     owner: Owner
@@ -141,7 +141,7 @@ class DeleteWorkload(Step):
             world.forget_workload(owner)
 
 
-class CreatePod(Step):
+class CreatePod(Action):
     """Create a pod without a controller. The pod must already have its UID and its defaults."""
 
     pod: Pod
@@ -150,7 +150,7 @@ class CreatePod(Step):
         simulation.world.create(self.pod, None)
 
 
-class CreateClaims(Step):
+class CreateClaims(Action):
     """Create the PersistentVolumeClaims that do not exist yet."""
 
     claims: tuple[PersistentVolumeClaim, ...]
@@ -159,7 +159,7 @@ class CreateClaims(Step):
         simulation.world.create_claims(self.claims)
 
 
-class DeletePods(Step):
+class DeletePods(Action):
     """Delete pods by their "namespace/name", without regard to their disruption budgets."""
 
     keys: tuple[str, ...]
@@ -169,7 +169,7 @@ class DeletePods(Step):
             simulation.world.delete(key, by=Disruption.DELETED)
 
 
-class EvictByTaints(Step):
+class EvictByTaints(Action):
     """Evict the pods that the snapshot's NoExecute taints would evict, and let all settle."""
 
     def perform(self, simulation: Simulation) -> None:
@@ -179,7 +179,7 @@ class EvictByTaints(Step):
         simulation.run()
 
 
-class Cordon(Step):
+class Cordon(Action):
     """Mark nodes as unschedulable."""
 
     names: tuple[str, ...]
@@ -189,7 +189,7 @@ class Cordon(Step):
             nodes.cordon(simulation.world, name)
 
 
-class Uncordon(Step):
+class Uncordon(Action):
     """Let a cordoned node take pods."""
 
     name: str
@@ -198,7 +198,7 @@ class Uncordon(Step):
         nodes.uncordon(simulation.world, simulation.world.cluster.nodes[self.name].node)
 
 
-class PutNode(Step):
+class PutNode(Action):
     """Create or change a node. A NoExecute taint evicts the pods that do not tolerate it."""
 
     node: Node
@@ -211,7 +211,7 @@ class PutNode(Step):
             plan_evictions(world, self.node)
 
 
-class RemoveNode(Step):
+class RemoveNode(Action):
     """Delete a node. The garbage collector deletes its pods."""
 
     name: str

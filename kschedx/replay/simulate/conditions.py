@@ -56,7 +56,7 @@ class Conditions(Record):
     queued_later: Callable[[World], frozenset[str]] | None = None
     """A function that returns the keys of the Pending pods to leave out of the queue at the start.
 
-    A later step must add them to the queue.
+    A later action must add them to the queue.
     """
     is_cut_off: Callable[[], object] = bool
     """A function that is called before each scheduling attempt; a true result stops scheduling.

@@ -168,7 +168,7 @@ def effects_worse_than(effects: Iterable[Effect], baseline: Iterable[Effect]) ->
         if in_baseline is None:  # the workload keeps all its Ready pods in the baseline
             return effect.dips
         ends_lower = effect.ends_with_fewer_pods and effect.after.min < in_baseline.after.min
-        # The baseline's lasting outage becomes a temporary one, which is still worth reporting.
+        # The baseline's permanent outage becomes a temporary one, which is still worth reporting.
         comes_back = in_baseline.ends_down and not effect.ends_down
         return ends_lower or comes_back or effect.lowest.min < in_baseline.lowest.min
 

@@ -31,13 +31,13 @@ from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.replay.simulate.change import (
+    Action,
     Apply,
     Change,
     Cordon,
     DeletePods,
     MarkNew,
     Settle,
-    Step,
     Uncordon,
 )
 from kschedx.replay.simulate.conditions import Conditions
@@ -320,13 +320,13 @@ class Experiment(Record, dict=True):
     def _build_change(
         self, choices: Choices, late: Sequence[str], *, by_age: bool, others_first: bool
     ) -> tuple[Change, CertainCompletion]:
-        """Return the steps for `_run`, and the check that may end their simulation early."""
+        """Return the actions for `_run`, and the check that may end their simulation early."""
         store = self.control_plane.initial_state(self.snapshot).store
         stored = store.workloads.get(self.owner)
         item: Workload | None = self.item
         own_pods = {live.key: live for live in active_pods_of(self.owner, store)}
         # A node that joins later is in the snapshot already, but stays cordoned until then.
-        setup: list[Step] = [Cordon((*self.sequential_nodes, *late))]
+        setup: list[Action] = [Cordon((*self.sequential_nodes, *late))]
         if (
             stored
             and stored.runs_to_completion
@@ -355,10 +355,10 @@ class Experiment(Record, dict=True):
             return frozenset()
 
         completion = CertainCompletion(self.owner)
-        steps = (
+        actions = (
             Apply((*self.other_workloads, *filter(None, [item]))),
             DeletePods(tuple(self.deleted_later)),
-            *self._steps_to_join_nodes(late),
+            *self._actions_to_join_nodes(late),
             _QueueHeldPods(),
             Settle(completion.check),
         )
@@ -370,10 +370,10 @@ class Experiment(Record, dict=True):
             is_cut_off=stop_if_out_of_work,
         )
         subjects = frozenset([self.owner])
-        return Change(steps, subjects, conditions=conditions, setup=tuple(setup)), completion
+        return Change(actions, subjects, conditions=conditions, setup=tuple(setup)), completion
 
-    def _steps_to_join_nodes(self, late: Sequence[str]) -> Iterator[Step]:
-        """Yield the steps that uncordon the new nodes one by one."""
+    def _actions_to_join_nodes(self, late: Sequence[str]) -> Iterator[Action]:
+        """Yield the actions that uncordon the new nodes one by one."""
         if late:
             yield Settle()
         joining_with_last = late[_MAX_SINGLE_JOINS:-1]
@@ -383,7 +383,7 @@ class Experiment(Record, dict=True):
                 yield Settle()
 
 
-class _FreezeWorkload(Step):
+class _FreezeWorkload(Action):
     """Remove a workload whose controller is not simulated, so that its pods stay as they are."""
 
     owner: Owner
@@ -396,7 +396,7 @@ class _FreezeWorkload(Step):
         del store.workloads[self.owner]
 
 
-class _QueueHeldPods(Step):
+class _QueueHeldPods(Action):
     """Add the pods of `Conditions.queued_later` to the queue, unless they have changed."""
 
     def perform(self, simulation: Simulation) -> None:
@@ -496,15 +496,15 @@ class CertainCompletion:
 
     def __init__(self, owner: Owner) -> None:
         self._owner = owner
-        self._steps = 0
+        self._checks = 0
         self.reached = False
 
     def check(self, world: World) -> bool:
         """Return whether the rollout is certain to complete. Call it when controllers are idle."""
         stop_if_out_of_work()
-        self._steps += 1
+        self._checks += 1
         # The proof looks at every node, so it is tried at ever longer intervals.
-        is_power_of_two = self._steps.bit_count() == 1
+        is_power_of_two = self._checks.bit_count() == 1
         if is_power_of_two and self._is_undisturbed(world):
             self.reached = controller_of(world, self._owner).is_sure_to_complete()
         return self.reached

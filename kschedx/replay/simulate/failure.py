@@ -1,4 +1,4 @@
-"""The simulation step in which nodes become unreachable, for "what if this node or zone fails?".
+"""The simulation action in which nodes become unreachable, for "what if this node or zone fails?".
 
 As in a real cluster, a failed node first gets the taint `unreachable` with the effect NoSchedule.
 The node lifecycle controller adds the NoExecute taint later, at a limited rate, and only that one
@@ -27,7 +27,7 @@ from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.replay.engine.causes.simulation import Stopped
 from kschedx.replay.simulate import nodes
-from kschedx.replay.simulate.change import Step
+from kschedx.replay.simulate.change import Action
 from kschedx.replay.simulate.events import EVICTION, Disruption
 from kschedx.replay.simulate.node_lifecycle import grace_seconds, taint_times, zones_of
 from kschedx.replay.simulate.simulation import Simulation
@@ -39,7 +39,7 @@ _UNREACHABLE_NO_SCHEDULE: Final = Taint(f"{TAINT_PREFIX}unreachable", effect=NO_
 _UNREACHABLE_NO_EXECUTE: Final = replace(_UNREACHABLE_NO_SCHEDULE, effect=NO_EXECUTE)
 
 
-class FailNodes(Step):
+class FailNodes(Action):
     """Make nodes unreachable. Their pods are evicted when their tolerations end, but never stop."""
 
     names: tuple[str, ...]

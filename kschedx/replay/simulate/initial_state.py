@@ -132,12 +132,12 @@ class InitialState(Record, dict=True):
                 continue
             views = (view for name in alike_names for view in self.cluster.nodes[name].pods)
             for view in views:
-                lasting_tolerations = [
+                permanent_tolerations = [
                     toleration
                     for toleration in view.pod.spec.tolerations
                     if toleration.toleration_seconds is None
                 ]
-                if not view.terminating and untolerated_taints(taints, lasting_tolerations):
+                if not view.terminating and untolerated_taints(taints, permanent_tolerations):
                     keys.append(view.key)
         return tuple(self.store.pods[key] for key in sorted(keys))
 

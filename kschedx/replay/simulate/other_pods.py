@@ -98,7 +98,7 @@ def _contested_nodes(world: World) -> Iterator[str]:
 
 
 def may_run_on(pod: PodView, node: NodeView) -> bool:
-    """Return whether the node's labels and lasting taints allow the pod."""
+    """Return whether the node's labels and permanent taints allow the pod."""
     taints = untolerated_taints(permanent_taints(node.node), pod.pod.spec.tolerations)
     return not taints and RequiredNodeAffinity.of(pod.pod).matches(node)
 

@@ -39,7 +39,7 @@ from kschedx.model.cluster.workloads.rollbacks import (
 )
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.autoscaler import mark_unknown_scale_ups
-from kschedx.replay.simulate.change import Apply, Change, EvictByTaints, Settle, Step
+from kschedx.replay.simulate.change import Action, Apply, Change, EvictByTaints, Settle
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.controllers.controller import Controller, MissedDeadline
 from kschedx.replay.simulate.controllers.facts import OutsideWait
@@ -64,7 +64,7 @@ from kschedx.replay.simulate.world import DEFAULT_POLICY, SchedulingPolicy, Worl
 class Rollout(Scenario):
     """A change of a workload, and the conditions under which it rolls out."""
 
-    steps: Sequence[Rollable]
+    versions: Sequence[Rollable]
     """The versions of the workload to apply, in order.
 
     Each version after the first is applied once the cluster is idle.
@@ -72,7 +72,7 @@ class Rollout(Scenario):
     timing: Timing = field(default_factory=Timing)
     policy: SchedulingPolicy = DEFAULT_POLICY
     never_ready: bool = False
-    """Whether to assume that the first version in `steps` has pods that never become Ready."""
+    """Whether to assume that the first version in `versions` has pods that never become Ready."""
     recovery: Recovery = Recovery.BY_RESTART
     """Whether the pods that are not Ready now, or their replacements, become Ready."""
     after_taint_evictions: bool = False
@@ -80,8 +80,8 @@ class Rollout(Scenario):
     also: tuple[Workload, ...] = ()
     """Other workloads that are changed when the rollout starts, in this order.
 
-    By default, the rollout's own workload (`steps[0]`) is applied before them. List it here to give
-    it another position.
+    By default, the rollout's own workload (`versions[0]`) is applied before them. List it here to
+    give it another position.
     """
     arrivals: Mapping[str, Pod] = field(default_factory=dict)
     """Extra pods to create during the rollout, each keyed by the pod that triggers it.
@@ -107,12 +107,12 @@ class Rollout(Scenario):
 
     @property
     def owner(self) -> Owner:
-        return Owner.of(self.steps[0])
+        return Owner.of(self.versions[0])
 
     @property
     def first_changes(self) -> tuple[Workload, ...]:
         """The workloads that are applied at the start of the rollout, in order."""
-        first = self.steps[0]
+        first = self.versions[0]
         if not any(Owner.of(item) == self.owner for item in self.also):
             return (first, *self.also)
         return tuple(first if Owner.of(item) == self.owner else item for item in self.also)
@@ -123,9 +123,10 @@ class Rollout(Scenario):
         Without `choices`, the order that is most likely to fail is used.
         """
         result = self._run(choices)
-        # Only a `_NextVersion` step returns a bool, so this is the result of the last such step.
+        # Only a `_NextVersion` action returns a bool, so this is the result of the last such
+        # action.
         resized = next(
-            (end for end in reversed(result.step_results) if isinstance(end, bool)), False
+            (end for end in reversed(result.action_results) if isinstance(end, bool)), False
         )
         simulated = SimulatedRollout(self, result, resized)
         if result.world.autoscaling is not None and not simulated.complete:
@@ -135,7 +136,7 @@ class Rollout(Scenario):
 
     def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
         if owner == self.owner:
-            return replace(self, steps=[amend(step) for step in self.steps])
+            return replace(self, versions=[amend(version) for version in self.versions])
         also = (amend(item) if Owner.of(item) == owner else item for item in self.also)
         return replace(self, also=tuple(also))
 
@@ -145,25 +146,25 @@ class Rollout(Scenario):
 
     def _run(self, choices: Choices | None) -> Result:
         first_version = Apply(self.first_changes, self.deletes_old_pods), Settle(self.until)
-        steps = *self._earlier_steps, *first_version, *self._later_steps
+        actions = *self._earlier_actions, *first_version, *self._later_actions
         subjects = frozenset(map(Owner.of, self.first_changes))
-        change = Change(steps, subjects, conditions=self._conditions)
+        change = Change(actions, subjects, conditions=self._conditions)
         return run(self.control_plane, self.snapshot, change, choices)
 
     @property
-    def _earlier_steps(self) -> tuple[Step, ...]:
-        """The steps to take before the first version is applied."""
+    def _earlier_actions(self) -> tuple[Action, ...]:
+        """The actions to take before the first version is applied."""
         return (EvictByTaints(),) if self.after_taint_evictions else ()
 
     @property
-    def _later_steps(self) -> tuple[Step, ...]:
-        """The steps to take after the first version has rolled out as far as it can."""
-        steps: list[Step] = [
-            _NextVersion(self, before, after) for before, after in pairwise(self.steps)
+    def _later_actions(self) -> tuple[Action, ...]:
+        """The actions to take after the first version has rolled out as far as it can."""
+        actions: list[Action] = [
+            _NextVersion(self, before, after) for before, after in pairwise(self.versions)
         ]
         if self.through_abort:
-            steps.append(_LetAbort(self.owner))
-        return tuple(steps)
+            actions.append(_LetAbort(self.owner))
+        return tuple(actions)
 
     @property
     def _conditions(self) -> Conditions:
@@ -179,14 +180,14 @@ class Rollout(Scenario):
         )
 
     def _has_first_template(self, world: World, live: LivePod) -> bool:
-        """Return whether the pod belongs to the workload, and is made from `steps[0]`."""
+        """Return whether the pod belongs to the workload, and is made from `versions[0]`."""
         if live.owner is None or world.store.workload_of(live) != self.owner:
             return False
-        template = without_hash(self.steps[0].template)
+        template = without_hash(self.versions[0].template)
         return controller_of(world, self.owner).has_template(live, template)
 
 
-class _LetAbort(Step):
+class _LetAbort(Action):
     """Let the controller abort the rollout, if its progress deadline asks for that."""
 
     owner: Owner
@@ -198,7 +199,7 @@ class _LetAbort(Step):
             simulation.run()
 
 
-class _NextVersion(Step):
+class _NextVersion(Action):
     """Apply the next version of the workload, once the cluster is idle."""
 
     rollout: Rollout
@@ -252,7 +253,7 @@ class SimulatedRollout(Record, dict=True):
     @property
     def item(self) -> Rollable:
         """The last version of the workload that was applied."""
-        return self.rollout.steps[-1]
+        return self.rollout.versions[-1]
 
     @property
     def controller(self) -> Controller[Workload]:
@@ -406,17 +407,17 @@ class SimulatedRollout(Record, dict=True):
         """
         if self.complete:
             return ""
-        if self.lasting_wait is not None:
-            return self.lasting_wait.cause
+        if self.permanent_wait is not None:
+            return self.permanent_wait.cause
         healthy = not self.not_ready and len(self.pods) == self.wanted
         return self.controller.why_update_is_held(self.old_pods, healthy=healthy)
 
     @property
-    def lasting_wait(self) -> OutsideWait | None:
+    def permanent_wait(self) -> OutsideWait | None:
         """What the controller waits for outside the simulation, if `keeps_waiting` is set."""
         return self.controller.outside_wait() if self.rollout.keeps_waiting else None
 
-    def with_lasting_wait(self) -> SimulatedRollout:
+    def with_permanent_wait(self) -> SimulatedRollout:
         """Simulate again, assuming that what the controller waits for, such as a hook, never ends.
 
         Return that simulation if the wait holds the rollout up, and otherwise this one. A rollout
@@ -436,7 +437,11 @@ class SimulatedRollout(Record, dict=True):
         unready = self.world.initial.unready
         rollout = self.rollout
         # Only a success that is known can be put in doubt, and only by a pod that keeps failing.
-        if not self.succeeds or self.world.not_checked or not unready.has_lasting_fault(self.owner):
+        if (
+            not self.succeeds
+            or self.world.not_checked
+            or not unready.has_permanent_fault(self.owner)
+        ):
             return self
         pessimistic = replace(rollout, recovery=Recovery.NONE).simulate(self.choices.repeat())
         return self if pessimistic.succeeds else pessimistic
@@ -544,5 +549,5 @@ class SimulatedRollout(Record, dict=True):
         """The missed progress deadline that the workload reports during the rollout, if any."""
         if self.resized:
             return None  # a mere change of size is no rollout, and has no deadline
-        changes = len(self.rollout.steps)
+        changes = len(self.rollout.versions)
         return self.controller.missed_deadline(complete=self.complete, changes=changes)

@@ -1,9 +1,9 @@
 """The entry point of every simulation: `run` carries out a change, and returns its `Result`.
 
-A `Change` is a list of steps, such as "apply this Deployment, then wait until nothing moves". `run`
-builds a `World`, the mutable state of the simulated cluster, from a snapshot, and takes the steps
-while controllers, scheduler and kubelets react. Where Kubernetes leaves the order of events open,
-`Choices` decides, so one call simulates one possible order.
+A `Change` is a list of actions, such as "apply this Deployment, then wait until nothing moves".
+`run` builds a `World`, the mutable state of the simulated cluster, from a snapshot, and takes the
+actions while controllers, scheduler and kubelets react. Where Kubernetes leaves the order of events
+open, `Choices` decides, so one call simulates one possible order.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from kschedx.model.cluster.status.readiness import ready_since
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate import chance
-from kschedx.replay.simulate.change import Change, Step
+from kschedx.replay.simulate.change import Action, Change
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.effect_reader import EffectReader
@@ -37,10 +37,10 @@ class Result(Record, dict=True):
 
     change: Change
     simulation: Simulation
-    step_results: tuple[object, ...] = ()
-    """What the `perform` method of each step has returned, in the order of the steps."""
+    action_results: tuple[object, ...] = ()
+    """What the `perform` method of each action has returned, in the order of the actions."""
     work: int = 0
-    """The computing effort of the steps, in the units of `base/work.py`."""
+    """The computing effort of the actions, in the units of `base/work.py`."""
 
     @property
     def world(self) -> World:
@@ -82,33 +82,33 @@ class Result(Record, dict=True):
         pods = {key: _pod_for_snapshot(live) for key, live in self.world.store.pods.items()}
         return snapshot_of(self.world, pods)
 
-    def continue_with(self, *steps: Step) -> Result:
-        """Take further steps, and return a new result.
+    def continue_with(self, *actions: Action) -> Result:
+        """Take further actions, and return a new result.
 
         Both results share one `world`, so this one is outdated afterwards.
         """
         work_before = work_done()
-        ends = [step.perform(self.simulation) for step in steps]
+        ends = [action.perform(self.simulation) for action in actions]
         total_work = self.work + work_done() - work_before
-        return Result(self.change, self.simulation, (*self.step_results, *ends), total_work)
+        return Result(self.change, self.simulation, (*self.action_results, *ends), total_work)
 
 
 def run(
     plane: ControlPlane, snapshot: Snapshot, change: Change, choices: Choices | None = None
 ) -> Result:
-    """Take the steps of a change, while controllers, scheduler, kubelets and autoscalers react.
+    """Take the actions of a change, while controllers, scheduler, kubelets and autoscalers react.
 
     `choices` selects the order of events. By default, it is the one most likely to fail.
     """
     world = _build_world(plane, snapshot, change, choices or Choices())
     simulation = Simulation(world)
     conditions = change.conditions
-    for step in change.setup:
-        step.perform(simulation)
+    for action in change.setup:
+        action.perform(simulation)
     if conditions.queued_later is not None:
         world.queued_later = conditions.queued_later(world)
     simulation.start(conditions.is_late)
-    return Result(change, simulation).continue_with(*change.steps)
+    return Result(change, simulation).continue_with(*change.actions)
 
 
 def snapshot_of(world: World, pods: Mapping[str, Pod]) -> Snapshot:

@@ -14,7 +14,7 @@ from kschedx.base.record import Record, replace
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.simulate.change import Apply, Change, Step
+from kschedx.replay.simulate.change import Action, Apply, Change
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.effect_reader import active_pods_of
@@ -45,7 +45,7 @@ class Scenario(Record):
     def with_other_times(self) -> Self | None:
         """Return a copy with pessimistic start and stop times of pods (`Timing.less_favourable`).
 
-        Return None if no step depends on the clock, as one with a timeout does.
+        Return None if no action depends on the clock, as one with a timeout does.
         """
         return None
 
@@ -73,7 +73,7 @@ class Simulated(Protocol):
 
 
 class PlainChange(Scenario):
-    """A scenario that is only a list of steps, such as the creation of some workloads."""
+    """A scenario that is only a list of actions, such as the creation of some workloads."""
 
     change: Change
 
@@ -81,16 +81,16 @@ class PlainChange(Scenario):
         return SimulatedChange(self, run(self.control_plane, self.snapshot, self.change, choices))
 
     def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
-        def amend_step(step: Step) -> Step:
-            if not isinstance(step, Apply):
-                return step
+        def amend_action(action: Action) -> Action:
+            if not isinstance(action, Apply):
+                return action
             workloads = (
-                amend(item) if Owner.of(item) == owner else item for item in step.workloads
+                amend(item) if Owner.of(item) == owner else item for item in action.workloads
             )
-            return replace(step, workloads=tuple(workloads))
+            return replace(action, workloads=tuple(workloads))
 
-        steps = tuple(map(amend_step, self.change.steps))
-        return replace(self, change=replace(self.change, steps=steps))
+        actions = tuple(map(amend_action, self.change.actions))
+        return replace(self, change=replace(self.change, actions=actions))
 
 
 class SimulatedChange(Record):

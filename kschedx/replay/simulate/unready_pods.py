@@ -150,7 +150,7 @@ class UnreadyPods:
                 supplied.append(live)
         return supplied
 
-    def has_lasting_fault(self, workload: Owner) -> bool:
+    def has_permanent_fault(self, workload: Owner) -> bool:
         """Return whether a workload has a failing pod, with evidence of how long it has failed.
 
         The evidence is the time of the snapshot, a time in the pod's conditions, or a restart.

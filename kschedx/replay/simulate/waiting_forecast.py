@@ -95,7 +95,7 @@ def forecast_waiting(experiment: Experiment, *, is_retry_due: bool) -> WaitingFo
     stopping, starting = _awaited_pods(pods, others, events, world)
     if not (stopping or starting or is_retry_due):
         return None
-    recovers = outcome.needs_no_help and _ends_well(outcome, world, owner)
+    recovers = outcome.needs_no_help and _ends_with_all_pods_ready(outcome, world, owner)
     return WaitingForecast(
         outcome,
         recovers,
@@ -189,7 +189,7 @@ def _awaited_pods(
     return (), ()
 
 
-def _ends_well(outcome: Outcome, world: World, owner: Owner) -> bool:
+def _ends_with_all_pods_ready(outcome: Outcome, world: World, owner: Owner) -> bool:
     """Return whether all wanted pods are Ready in the end, and none has raced for a quota."""
     ready = outcome.ready if outcome.stop is None else outcome.ready_after
     # If a quota has no room for all controllers, chance decides which of them gets it.

@@ -81,7 +81,7 @@ class WebhookEndpoints:
                 self.possibly_refused.append((new, served))
         return None
 
-    def lasting_refusal(self, pod: Pod, snapshot: Snapshot) -> EndpointRefusal | None:
+    def permanent_refusal(self, pod: Pod, snapshot: Snapshot) -> EndpointRefusal | None:
         """Return the refusal of a pod that would be created after the simulation; else None."""
         for served in self.without_endpoint():
             if is_called_for(served.webhook, pod, snapshot):

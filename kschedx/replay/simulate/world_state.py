@@ -196,7 +196,7 @@ class WorldState:
         self.keeps_first_order = False
         """Whether the pods that wait at second 0 keep their given order in the scheduling queue."""
         self.queued_later: frozenset[str] = frozenset()
-        """The keys of the pods that wait at second 0, but enter the queue only in a later step."""
+        """The keys of the pods that wait at second 0, but only a later action queues."""
         self.taken_by_undecided: frozenset[str] = frozenset()
         """The nodes that an `undecided` pod takes if it may fit. By default it stays Pending."""
         self.syncs_ready_daemons = True

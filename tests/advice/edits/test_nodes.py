@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.advice.edits.added_nodes import AddNode
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.edits.nodes import LabelNodes, RaiseMaxPods
 from kschedx.model.cluster.wording.references import ObjectIdentity
 from tests.builders import cluster, node, pod
@@ -87,6 +87,6 @@ def apart(when: str, term: object) -> dict[str, object]:
 def test_new_node_gets_a_zone_only_for_a_required_rule(spec: dict[str, object], place: str) -> None:
     view = cluster(node("a", labels={ZONE: "z1"}))
 
-    said = AddNode.of(view.nodes["a"]).describe(Wording(view, "", pod(spec=spec)))
+    said = AddNode.of(view.nodes["a"]).describe(FixScope(view, "", pod(spec=spec)))
 
     assert said == f"add a node like a (4 cpu, 8Gi){place}"

@@ -5,7 +5,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.edits.resources import (
     InitStepsFirst,
     LowerOverhead,
@@ -45,7 +45,7 @@ def test_a_limit_that_equals_the_request_is_lowered_too(limit: str, after: str) 
     edit, follows = LowerRequest("memory", 1024 * MI, 512 * MI, "app"), limit != after
 
     assert edit.apply_to_pod(before).spec.containers[0].resources.limits == {"memory": after}
-    assert ("request and limit" in edit.describe(Wording(cluster(), "", before))) is follows
+    assert ("request and limit" in edit.describe(FixScope(cluster(), "", before))) is follows
     assert ("--limits=memory=512Mi" in edit.command(before, ["deployment/p"])) is follows
 
     whole = LowerPodRequest("memory", 1024 * MI, 512 * MI).apply_to_pod(asking(resources=resources))

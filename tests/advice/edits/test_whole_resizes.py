@@ -37,8 +37,8 @@ def resizes(tmp_path, monkeypatch):
     described = []
     describe = wording_module._describe_edits
 
-    def record(fix, wording):
-        described.append((describe(fix, wording), wording))
+    def record(fix, scope):
+        described.append((describe(fix, scope), scope))
         return described[-1][0]
 
     monkeypatch.setattr(wording_module, "_describe_edits", record)
@@ -54,8 +54,8 @@ def resizes(tmp_path, monkeypatch):
         )
         ask(*question, "-f", str(file), *["--complete"] * complete)
         return [
-            (fix, wording)
-            for fix, wording in described
+            (fix, scope)
+            for fix, scope in described
             if any(
                 re.search("--num-nodes|--node-count|desiredSize", step.command)
                 for step in fix.steps
@@ -71,11 +71,11 @@ def waiting(count, **spec):
 
 def assert_command_is_simulated(found, expected):
     assert found
-    for fix, wording in found:
+    for fix, scope in found:
         (command,) = {step.command for step in fix.steps if SIZE.search(step.command)}
-        _, grown = apply_all(fix.edits, wording.pod, wording.cluster)
-        simulated = zones_of(grown) - zones_of(wording.cluster)
-        assert simulated == +added_by_command(command, wording.cluster)
+        _, grown = apply_all(fix.edits, scope.pod, scope.cluster)
+        simulated = zones_of(grown) - zones_of(scope.cluster)
+        assert simulated == +added_by_command(command, scope.cluster)
         assert simulated.total() == sum(part.count for part in fix.delivery.added_nodes) == expected
         assert re.search(rf"\b{expected} (more )?nodes", fix.action)
 
@@ -122,8 +122,8 @@ def test_resize_before_a_change_is_simulated_as_printed(question, resizes):
 
 
 def test_placeholder_for_the_size_gives_the_simulated_nodes(resizes):
-    ((fix, wording),) = resizes(gke((2, 1, 1))[0], waiting(1), WHY, complete=False)
+    ((fix, scope),) = resizes(gke((2, 1, 1))[0], waiting(1), WHY, complete=False)
 
-    _, grown = apply_all(fix.edits, wording.pod, wording.cluster)
+    _, grown = apply_all(fix.edits, scope.pod, scope.cluster)
     assert "the most nodes in one zone, plus 1." in fix.steps[0].look_for
     assert set(zones_of(grown).values()) == {3}

@@ -4,8 +4,8 @@ import json
 
 from kschedx.answers.question.setup import control_plane_of, set_up
 from kschedx.base.errors import KschedxError
+from kschedx.changes.deploy.run_script import RunScript
 from kschedx.changes.deploy.shell.reading import read_script
-from kschedx.changes.deploy.steps import RunScript
 from kschedx.input.files.load import apply_server_defaults, read_files
 from kschedx.input.files.sources import Document
 from kschedx.model.api.json_patch import as_document, diff_documents
@@ -32,7 +32,7 @@ def differences(recording, case):
     else:
         plane = control_plane_of(setup, before)
         result = run(plane, before, Change((RunScript(script, plane),)))  # nothing settles
-        after, ends = result.snapshot, result.step_results[0].ends
+        after, ends = result.snapshot, result.action_results[0].ends
         error = next((end.refusal for end in ends if end.refusal), None)
         doubts = (d.message for end in ends for d in end.request.doubts if d.is_about_outcome)
         if unknown := [why for why in doubts if not why.startswith("the next Job")]:  # no object

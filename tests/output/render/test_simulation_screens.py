@@ -28,7 +28,7 @@ LONG = "a-workload-with-a-name-that-is-nearly-as-long-as-allowed"
 def rollout_report(record: Mapping[str, Any]) -> RolloutReport:
     rollout = rollout_of(record, "1.35", {})
     options = UpgradeOptions(never_ready=rollout.never_ready, also=rollout.also, policies=False)
-    return simulate_upgrade(rollout.snapshot, rollout.steps, choice(), options)
+    return simulate_upgrade(rollout.snapshot, rollout.versions, choice(), options)
 
 
 def drain_report(record: Mapping[str, Any]) -> DrainReport:

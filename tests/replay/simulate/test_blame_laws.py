@@ -81,7 +81,7 @@ def test_blame_in_a_recorded_rollout_is_earned(record):
     rollout = rollout_of(record, "1.35", {})
     more = {"never_ready": rollout.never_ready, "also": rollout.also}
 
-    assert is_blame_earned(rollout.snapshot, rollout.steps, choice(), **more) is not False
+    assert is_blame_earned(rollout.snapshot, rollout.versions, choice(), **more) is not False
 
 
 @pytest.mark.law

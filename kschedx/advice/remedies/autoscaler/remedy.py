@@ -104,7 +104,7 @@ def _toleration_for_pool(search: RemedySearch, evidence: Evidence) -> Iterator[P
         return
     for fix in search.fixes:
         is_correction = fix.solves_problem and fix.edits[0].corrects_misspelling
-        if not fix.harm and (is_correction or fix.codes == (AddToleration.code,)):
+        if not fix.veto and (is_correction or fix.codes == (AddToleration.code,)):
             return  # an earlier fix already corrects a typo, or adds a toleration
 
     tolerations = pool_tolerations(evidence.scale_up.forecast, evidence.cluster)

@@ -15,7 +15,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode
-from kschedx.model.api.field_paths import Path, is_list_step, leaves_in
+from kschedx.model.api.field_paths import Path, is_list_segment, leaves_in
 from kschedx.model.cluster.admission.pod_creation import SecurityRefusal
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
@@ -73,8 +73,8 @@ class FaultLocation(Record, dict=True):
         if self.issue.origin:
             objects.append(self.issue.origin.object)
         # A `Where` selects an item of a list by a value, such as the name of a missing Secret.
-        steps = (step for field in self._suspect_fields for step in field.path)
-        names = {step.value for step in steps if isinstance(step, Where)}
+        segments = (segment for field in self._suspect_fields for segment in field.path)
+        names = {segment.value for segment in segments if isinstance(segment, Where)}
         if self.issue.code is RiskCode.NO_RESTART and (restarts := self.result.restarts):
             # A pod that could not be replaced also points at its present node.
             failures = (restarts.failing.get(Owner(*name.parts)) for name in self.issue.objects)
@@ -150,5 +150,7 @@ class FaultLocation(Record, dict=True):
 
 
 def _mapping_keys(path: tuple[object, ...]) -> list[str]:
-    """Return a path without the steps that choose an item of a list."""
-    return [step for step in path if isinstance(step, str) and not is_list_step(step)]
+    """Return a path without the segments that choose an item of a list."""
+    return [
+        segment for segment in path if isinstance(segment, str) and not is_list_segment(segment)
+    ]

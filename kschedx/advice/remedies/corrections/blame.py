@@ -31,7 +31,7 @@ from kschedx.model.cluster.startup.existing_names import NamingField
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
 
-LASTING_RISKS: Final = (
+PERMANENT_RISKS: Final = (
     RiskCode.REFUSED,
     RiskCode.STUCK,
     RiskCode.DATA_LOSS,
@@ -269,7 +269,9 @@ def _is_same_problem(issue: Issue, other: Issue) -> bool:
     has_same_subject = shares_object or not (issue.objects or other.objects)
     if issue.code in (RiskCode.DATA_LOSS, RiskCode.EMPTY_CLAIM) or isinstance(other, Doubt):
         return has_same_subject and other.code is issue.code
-    # Any other issue is merely replaced if the same objects now have another lasting risk.
+    # Any other issue is merely replaced if the same objects now have another permanent risk.
     return (
-        has_same_subject and other.code in LASTING_RISKS and other.code is not RiskCode.EMPTY_CLAIM
+        has_same_subject
+        and other.code in PERMANENT_RISKS
+        and other.code is not RiskCode.EMPTY_CLAIM
     )

@@ -20,7 +20,7 @@ from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
 from kschedx.model.api.convert import WrittenScalar
-from kschedx.model.api.field_paths import Path, field_at, is_list_step, leaves_in, with_field
+from kschedx.model.api.field_paths import Path, field_at, is_list_segment, leaves_in, with_field
 from kschedx.model.api.schema import Schema, Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.cluster.startup.existing_names import NamingField
@@ -124,15 +124,15 @@ class ChangePart(Record):
         """Whether the part is a field that the object's schema lacks, or is inside one."""
         return any(
             mistake.fault is ValidationFault.UNKNOWN_FIELD
-            and _is_within(self.path, path_from_steps(mistake.path))
+            and _is_within(self.path, path_from_segments(mistake.path))
             for mistake in self.write.mistakes
         )
 
     def schema_at(self, path: Path) -> Schema:
         """Return the schema of a field of the part's object."""
         schema = schema_in(self.write.after or {})
-        for step in path:
-            schema = schema.item if is_list_step(step) else schema.of(step)
+        for segment in path:
+            schema = schema.item if is_list_segment(segment) else schema.of(segment)
         return schema
 
     def value_as_text(self, value: Any) -> str:
@@ -175,7 +175,9 @@ class ChangePart(Record):
 
         That value is empty unless the server's message lists a similar one.
         """
-        refusals = [(path_from_steps(mistake.path), mistake.why) for mistake in self.write.mistakes]
+        refusals = [
+            (path_from_segments(mistake.path), mistake.why) for mistake in self.write.mistakes
+        ]
         in_part = [(path, why) for path, why in refusals if path and _is_within(path, self.path)]
         charge_ahead(Units.FIELD_PASSED * len(refusals) * (len(in_part) + 1))
         for path, why in in_part:
@@ -191,13 +193,13 @@ class ChangePart(Record):
         return self if path == self.path else replace(self, path=path, old=old, renamed=None)
 
 
-def path_from_steps(steps: Sequence[str | int]) -> Path:
+def path_from_segments(segments: Sequence[str | int]) -> Path:
     """Return a path in which each index of a list is text, such as "[0]" for 0."""
-    return tuple(f"[{step}]" if isinstance(step, int) else step for step in steps)
+    return tuple(f"[{segment}]" if isinstance(segment, int) else segment for segment in segments)
 
 
 def _field_name(path: Path) -> str:
-    """Return the path as text, without the steps that lead to the spec of a pod template."""
+    """Return the path as text, without the segments that lead to the spec of a pod template."""
     for start in range(len(path)):
         end = start + len(_POD_SPEC_PATH)
         if path[start:end] == _POD_SPEC_PATH:
@@ -231,7 +233,8 @@ def _split(whole: ChangePart) -> list[ChangePart]:
     """Return a part for each changed field of a request. A new object and a deletion stay whole."""
     write = whole.write
     unreadable = [
-        replace(whole, path=path_from_steps(invalid.path)) for invalid in _unreadable_fields(write)
+        replace(whole, path=path_from_segments(invalid.path))
+        for invalid in _unreadable_fields(write)
     ]
     charge_ahead(Units.FIELD_PASSED * len(unreadable) ** 2)
     if write.is_unchanged:
@@ -239,8 +242,8 @@ def _split(whole: ChangePart) -> list[ChangePart]:
     if write.is_deletion or write.before is None or write.after is None:
         return [whole, *unreadable]
 
-    step_count = sum(len(change.path) for change in write.changes)
-    charge_ahead(Units.FIELD_PASSED * step_count * len(write.changes))
+    segment_count = sum(len(change.path) for change in write.changes)
+    charge_ahead(Units.FIELD_PASSED * segment_count * len(write.changes))
     paths = dict.fromkeys(_path_of_part(change, write) for change in write.changes)
     changed = [replace(whole, path=path, old=_old_value(path, write)) for path in paths]
     parts = _with_renamed_keys(changed)
@@ -288,13 +291,13 @@ def _path_of_part(change: FieldChange, write: Write) -> Path:
     fields of a new container are one part.
     """
     schema = schema_in(write.after or {})
-    for length, step in enumerate(change.path, 1):
+    for length, segment in enumerate(change.path, 1):
         path = change.path[:length]
         # In a list, these are the fields that identify an item, such as a container's name.
         merge_keys = schema.keys
-        schema = schema.item if is_list_step(step) else schema.of(step)
+        schema = schema.item if is_list_segment(segment) else schema.of(segment)
         inner_changes = _changes_within(path, write)
-        if is_list_step(step):
+        if is_list_segment(segment):
             old_list = field_at(write.before, path[:-1]) or ()
             new_list = field_at(write.after, path[:-1]) or ()
             if not merge_keys and len(old_list) != len(new_list):

@@ -19,12 +19,12 @@ from kschedx.advice.edits.rollback import CorrectChange, KeepObject, TakeBack
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.at_fault import RETENTION_POLICY
 from kschedx.advice.remedies.corrections.blame import (
-    LASTING_RISKS,
+    PERMANENT_RISKS,
     BlameSearch,
     CorrectableChange,
     is_issue_gone,
 )
-from kschedx.advice.remedies.corrections.change_parts import ChangePart, path_from_steps
+from kschedx.advice.remedies.corrections.change_parts import ChangePart, path_from_segments
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.remedies.corrections.wording import (
     ReplacedPart,
@@ -47,7 +47,7 @@ from kschedx.changes.verdicts.risk import (
     is_about_request,
 )
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.field_paths import Path, field_at, is_list_step
+from kschedx.model.api.field_paths import Path, field_at, is_list_segment
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import is_quantity, to_nano
@@ -69,7 +69,7 @@ _Misspelling = tuple[object, ...]
 
 def may_be_corrected(issue: Issue) -> bool:
     """Return whether a mistake in the change can cause this kind of risk or doubt."""
-    codes = _DOUBTS_ABOUT_NAMES if isinstance(issue, Doubt) else LASTING_RISKS
+    codes = _DOUBTS_ABOUT_NAMES if isinstance(issue, Doubt) else PERMANENT_RISKS
     return issue.code in codes or is_about_request(issue) or _has_several_obstacles(issue)
 
 
@@ -448,12 +448,12 @@ def _correct_key_or_quotes(part: ChangePart) -> Iterator[ReplacedPart]:
     # A correction without a value leaves the field out.
     removal = FieldCorrection(part.name, part.line, part.path)
     for refusal in part.write.mistakes:
-        if path_from_steps(refusal.path) != part.path:
+        if path_from_segments(refusal.path) != part.path:
             continue
         if refusal.is_superfluous:
             yield ReplacedPart(part, (removal,))
         elif refusal.meant and part.new is not None:
-            intended = replace(removal, path=path_from_steps(refusal.meant), value=part.new)
+            intended = replace(removal, path=path_from_segments(refusal.meant), value=part.new)
             if intended.path == part.path:  # the place is right, so the quotes are wrong
                 yield ReplacedPart(part, (replace(intended, value=part.requoted_value),))
             else:
@@ -480,5 +480,5 @@ def _is_same_refused_value(part: ChangePart, other: ChangePart) -> bool:
 
 
 def _without_list_items(path: Path) -> Path:
-    """Return the path without the steps that choose an item of a list."""
-    return tuple(step for step in path if not is_list_step(step))
+    """Return the path without the segments that choose an item of a list."""
+    return tuple(segment for segment in path if not is_list_segment(segment))

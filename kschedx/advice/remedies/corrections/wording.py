@@ -171,10 +171,10 @@ def blame_rows(
         if len(alike) > 1:
             what = f"{first.short_message} in {_objects_in_words(alike)}"
         yield Row(
-            Label.CAUSE, f"{subject} {what}", is_detail=index >= _MAX_CAUSES, is_replayed=True
+            Label.CAUSE, f"{subject} {what}", is_detail=index >= _MAX_CAUSES, is_computed=True
         )
         for part in alike if len(alike) > 1 else ():
-            yield Row(Label.CAUSE, f"{subject} {part.message}", is_detail=True, is_replayed=True)
+            yield Row(Label.CAUSE, f"{subject} {part.message}", is_detail=True, is_computed=True)
 
 
 def _objects_in_words(blamed: Sequence[BlamedPart]) -> str:
@@ -317,7 +317,7 @@ def _limited_rows(label: Label, texts: list[str]) -> Iterator[Row]:
     if hidden_count > 0:
         texts[_MAX_ROWS - 1] += f", and {hidden_count} more"
     for index, text in enumerate(texts):
-        yield Row(label, text, is_detail=index >= _MAX_ROWS, is_replayed=True)
+        yield Row(label, text, is_detail=index >= _MAX_ROWS, is_computed=True)
 
 
 def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:

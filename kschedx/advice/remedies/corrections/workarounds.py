@@ -15,7 +15,7 @@ Upstream: pkg/controller/statefulset/stateful_set_utils.go, storageMatches (v1.3
 from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.advice.delivery import Delivery
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, WorkAroundRefusal
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.remedies.corrections.old_value import keep_old_value
@@ -56,7 +56,7 @@ from kschedx.rows.row import Label, Row, not_simulated_row
 class _BeforeApply(FixContext):
     """The context of a workaround: commands after which the API server accepts a manifest."""
 
-    wording: Wording | None = None
+    scope: FixScope | None = None
     """The cluster in which the workaround was simulated; None if it was not."""
 
     def describe(self, fix: Fix) -> Fix:
@@ -66,8 +66,8 @@ class _BeforeApply(FixContext):
         if fix.trial.still_at_risk and (outcome is None or outcome.reaches_goal):
             note = Row(Label.NOTE, "another is still refused")
             rows = [not_simulated_row("that object is accepted"), note]
-        elif outcome and self.wording:
-            rows = list(recreation_rows(outcome, self.wording, is_pod=step.is_for_pod))
+        elif outcome and self.scope:
+            rows = list(recreation_rows(outcome, self.scope, is_pod=step.is_for_pod))
         else:
             doubt = Row(Label.UNSURE, "whether the pods then become Ready")
             rows = [not_simulated_row("the manifest is accepted"), doubt]
@@ -106,9 +106,9 @@ class _Workaround(Record):
         fix = fix.with_price(drawbacks=self.drawbacks)
         if world is None:
             return replace(fix, context=_BeforeApply()).with_trial(proof=Proof.UNTESTED)
-        wording = Wording(world.initial.cluster, self.target.shown_name.namespace, Pod())
+        scope = FixScope(world.initial.cluster, self.target.shown_name.namespace, Pod())
         outcome = read_outcome(world, self.target.owner)
-        return replace(fix, context=_BeforeApply(wording)).with_outcome(outcome)
+        return replace(fix, context=_BeforeApply(scope)).with_outcome(outcome)
 
 
 def workarounds(plan: ApplyPlan, control_plane: ControlPlane) -> Mapping[ObjectName, Fix]:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from kschedx.advice.edits.edit import Edit, Wording
+from kschedx.advice.edits.edit import Edit, FixScope
 from kschedx.advice.edits.manual import ManualStep, no_fix_step, reading_step
 from kschedx.advice.edits.nodes import TaintOutOfService
 from kschedx.advice.kubectl import checks
@@ -210,16 +210,16 @@ def with_command_of_edit(manual: ManualStep, edit: Edit, evidence: Evidence) -> 
     The step also gets notes on what the command recreates, and on where else to make the change so
     that no operator or deploy tool reverts it.
     """
-    from kschedx.advice.commands.lasting import make_lasting
+    from kschedx.advice.commands.at_source import direct_to_source
     from kschedx.advice.commands.step_rows import step_consequence_rows
 
-    wording = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
-    lasting = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), wording)
-    notes = *manual.notes, *step_consequence_rows([lasting], wording), *lasting.owner_rows
+    scope = FixScope(evidence.cluster, evidence.pod.namespace, evidence.pod)
+    at_source = direct_to_source(edit.linked_step(evidence.pod, evidence.cluster), scope)
+    notes = *manual.notes, *step_consequence_rows([at_source], scope), *at_source.owner_rows
     if is_new_object_refused((edit,), evidence.pod, evidence.cluster):
         refusal = Row(Label.HARM, "a quota or another rule of the namespace refuses the new object")
         return replace(manual, notes=(*manual.notes, refusal))
-    return replace(manual, command=lasting.step.command, notes=notes)
+    return replace(manual, command=at_source.step.command, notes=notes)
 
 
 def check_component_step(actor: Actor) -> ManualStep:

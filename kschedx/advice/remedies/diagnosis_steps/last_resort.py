@@ -20,8 +20,8 @@ def _propose_last_steps(search: RemedySearch) -> Iterator[Proposal]:
     investigation = search.problem.investigation
     if investigation is None:
         return
-    harmless_fixes = [fix for fix in search.fixes if not fix.harm]
-    usable_fixes = filter(search.review.is_worth_simulating, harmless_fixes)
+    allowed_fixes = [fix for fix in search.fixes if not fix.veto]
+    usable_fixes = filter(search.review.is_worth_simulating, allowed_fixes)
     offered_edits = tuple(edit for fix in usable_fixes for edit in fix.edits)
     proposer = proposals_for(investigation).proposer
     for step in proposer.last_steps(investigation.evidence, offered_edits):

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import ClassVar, Self
 
 from kschedx.advice.edits.drains import BudgetEdit
-from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, PodEdit, Step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, join_names
@@ -38,10 +38,8 @@ class EvictUnhealthyPods(BudgetEdit):
             "which then lets pods go that are not Ready"
         )
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
-        return (
-            f"let {self.name_with(others, wording)} allow the eviction of pods that are not Ready"
-        )
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
+        return f"let {self.name_with(others, scope)} allow the eviction of pods that are not Ready"
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         spec = replace(budget.spec, unhealthy_pod_eviction_policy="AlwaysAllow")
@@ -88,7 +86,7 @@ class RespectCordon(PodEdit):
     def message(self) -> str:
         return f"narrow the tolerations of {self.workload}, so that it stays off cordoned nodes"
 
-    def describe(self, wording: Wording) -> str:
+    def describe(self, scope: FixScope) -> str:
         return (
             f"let {self.workload} tolerate only the NoSchedule taints that it needs, "
             "and not the cordon"
@@ -163,15 +161,15 @@ class InWorkload(Edit):
     def proviso(self) -> str:
         return self.edit.proviso
 
-    def describe(self, wording: Wording) -> str:
-        return self.edit.describe(replace(wording, source=self.workload))
+    def describe(self, scope: FixScope) -> str:
+        return self.edit.describe(replace(scope, source=self.workload))
 
-    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         """Return one clause for all the workloads; "" if their edits are worded differently."""
         wrappers = (self, *others)
         workloads = list(dict.fromkeys(wrapper.workload for wrapper in wrappers))
-        joint_wording = replace(wording, source=join_few_names(workloads))
-        clauses = {wrapper.edit.describe(joint_wording) for wrapper in wrappers}
+        joint_scope = replace(scope, source=join_few_names(workloads))
+        clauses = {wrapper.edit.describe(joint_scope) for wrapper in wrappers}
         return "" if len(clauses) > 1 else clauses.pop()
 
     def drawbacks(self, pod: Pod) -> Iterator[str]:

@@ -151,7 +151,7 @@ class _FixBuilder(Record):
             if goal.kind_of(candidate) >= RemedyKind.STEP_ASIDE:
                 continue  # Lower kinds rank higher, so another remedy could outrank this fix.
             fix = goal.tested(candidate)
-            is_harmless = fix.solves_problem and not (fix.harm or any(fix.losses()))
+            is_harmless = fix.solves_problem and not (fix.veto or any(fix.losses()))
             if is_harmless and goal.simulate(candidate).holds_in_all_orders:
                 flawless.append(candidate)
         return flawless

@@ -50,7 +50,7 @@ def find_looser_rules(world: World, live: LivePod, workload: Rollable) -> Iterat
         return
     hints = Hints(allows=only_relaxes_rules)
     fixes = solve_pod(evidence.attempt, evidence.cluster, world.scheduler, hints, Review())
-    yield from (fix.edits for fix in fixes if not fix.harm)
+    yield from (fix.edits for fix in fixes if not fix.veto)
     is_kept_apart = any(
         isinstance(group.cause, PodAntiAffinityConflict) for group in evidence.remaining_groups
     )

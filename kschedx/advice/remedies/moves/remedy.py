@@ -41,8 +41,8 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     has_simpler_way = wait_step(evidence) is not None or evidence.what_if.outdated
     if has_simpler_way and not search.problem.is_foreseen:
         return
-    harmless_fixes = [fix for fix in search.fixes if not fix.harm]
-    card_fixes = list(filter(search.review.would_show, harmless_fixes))
+    allowed_fixes = [fix for fix in search.fixes if not fix.veto]
+    card_fixes = list(filter(search.review.would_show, allowed_fixes))
     if not (search.wants_details or would_be_shown(RemedyKind.MOVE_POD, card_fixes)):
         return
 

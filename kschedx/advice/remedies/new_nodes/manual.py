@@ -20,7 +20,7 @@ from kschedx.advice.edits.cloud_pools import (
     lookup_rows,
     with_cloud_commands,
 )
-from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
@@ -386,7 +386,7 @@ def with_new_pool(step: ManualStep, nodes: AddNode, evidence: Evidence) -> Manua
     """
     from kschedx.advice.commands.new_pools import NewPool
 
-    pool = NewPool.of(nodes, Wording(evidence.cluster, evidence.pod.namespace, evidence.pod))
+    pool = NewPool.of(nodes, FixScope(evidence.cluster, evidence.pod.namespace, evidence.pod))
     if pool is None:
         look_for = "the present instance type, to choose a larger one"
         return step.with_check(checks.get("nodes", "-L", INSTANCE_TYPE, look_for=look_for))

@@ -115,5 +115,5 @@ def later_obstacle(goal: GoalSearch) -> Row | None:
             # Only a pod with an ordinal, as in a StatefulSet, has a name that can be predicted.
             has_known_name = workload_kind(goal.owner.kind).has_ordinals
             pod_name = evidence.pod.name if has_known_name else "a later pod"
-            return Row(Label.THEN, pending_summary(evidence, pod_name).reason, is_replayed=True)
+            return Row(Label.THEN, pending_summary(evidence, pod_name).reason, is_computed=True)
     return None

@@ -68,7 +68,7 @@ def hints_for(search: RemedySearch, investigation: Investigation) -> Hints:
     has_repair = any(step.repairs_cause and step.changes for step in proposals.manual_steps)
     codes_of_complete_fixes = {fix.codes for fix in search.fixes if fix.solves_problem}
     has_simulated_fix = any(
-        fix.solves_problem and not fix.harm and search.review.would_show(fix)
+        fix.solves_problem and not fix.veto and search.review.would_show(fix)
         for fix in search.fixes
     )
 

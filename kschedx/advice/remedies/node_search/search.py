@@ -121,7 +121,7 @@ def solve_pod(
         only_shown=True, with_details=hints.with_details, max_per_kind=1, is_solved=hints.is_solved
     )
     fixes = search(solver, limits, review)
-    card_fixes = [fix for fix in fixes if not fix.harm and review.would_show(fix)]
+    card_fixes = [fix for fix in fixes if not fix.veto and review.would_show(fix)]
     if not (hints.is_solved or any(fix.solves_problem for fix in card_fixes)):
         # Without a complete fix, the card may show partial ones, so all their harm must be known.
         fixes = list(map(solver.with_all_harm, fixes))
@@ -280,7 +280,7 @@ class _PodSolver(Solver[ProposedEdits]):
             fix = self._test_edits(completed)
             # The test drops needless edits. A second step that works alone is no repair, and its
             # wording assumes the first step.
-            if fix and not fix.harm and edits[0] in fix.edits:
+            if fix and not fix.veto and edits[0] in fix.edits:
                 if not fix.is_partial:
                     return fix
                 partial_fix = partial_fix or fix
@@ -343,7 +343,7 @@ class _PodSolver(Solver[ProposedEdits]):
     def _test_edits(self, edits: Edits) -> Fix | None:
         """Replay and simulate the edits. Return None if they place no pod, or break a rule.
 
-        Edits that work but are forbidden are returned with `harm` set, for a "Do not" warning.
+        Edits that work but are forbidden are returned with `veto` set, for a "Do not" warning.
         """
         # With fewer replicas, the pod needs no node: it is deleted.
         deletes_pod = isinstance(edits[0], ReduceReplicas)
@@ -353,12 +353,12 @@ class _PodSolver(Solver[ProposedEdits]):
         extended_edits = self._with_more_uncordons(fix.edits)
         if len(extended_edits) > len(fix.edits):
             fix = self.schedule(extended_edits) or fix
-        harm = forbidden_reason(fix.edits, self.pod, self.cluster)
-        if rule := self._rule_against(fix, is_harmful=bool(harm)):
+        veto = forbidden_reason(fix.edits, self.pod, self.cluster)
+        if rule := self._rule_against(fix, is_vetoed=bool(veto)):
             self.review.reject(Fix(edits), rule)
             return None
-        if harm:
-            return fix.with_harm(harm)
+        if veto:
+            return fix.with_veto(veto)
         simulated = self._simulate(fix)
         if not simulated.solves_problem and (strategy := self._strategy_for(fix.edits)):
             without_surge = self._simulate(replace(fix, edits=(*fix.edits, strategy)))
@@ -368,11 +368,11 @@ class _PodSolver(Solver[ProposedEdits]):
         helps = not simulated.is_partial or (simulated.outcome and simulated.outcome.best.placed)
         return simulated if helps else None
 
-    def _rule_against(self, fix: Fix, *, is_harmful: bool) -> FixRule | None:
+    def _rule_against(self, fix: Fix, *, is_vetoed: bool) -> FixRule | None:
         """Return the rule that drops a fix although it places the pod; None if no rule does."""
         if any(map(self._is_pointless_cut, fix.edits)):
             return DEEP_CUT
-        if is_harmful:
+        if is_vetoed:
             # A harmful fix is kept for a warning, which a mix of several kinds is not worth.
             return DESTROYS if len(set(fix.codes)) > 1 else None
         return LEFT_TO_MOVES if DeletePods.code in fix.codes else None

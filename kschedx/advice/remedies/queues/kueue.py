@@ -214,10 +214,10 @@ class AdmissionSolver:
         evicts = newly_evicted(before, after)
         outcome = admission_outcome(after, diagnosis, evicts)
         assert outcome.queue is not None
-        # A lasting diagnosis stays until somebody acts. Merely waiting for quota is better.
-        ends_lasting_fault = self.diagnosis.lasting and not diagnosis.lasting
+        # A permanent diagnosis stays until somebody acts. Merely waiting for quota is better.
+        ends_permanent_fault = self.diagnosis.is_permanent and not diagnosis.is_permanent
         gets_quota = outcome.queue.stage is not AdmissionStage.WAITS
-        helps = is_repair(change.instructions.code) or ends_lasting_fault or gets_quota
+        helps = is_repair(change.instructions.code) or ends_permanent_fault or gets_quota
         return TriedChange(change, after, outcome, evicts, helps)
 
     def _try_quota_changes(self) -> Iterator[TriedChange]:

@@ -72,8 +72,8 @@ def admission_steps(
 ) -> Iterator[ManualStep]:
     """Yield the untested advice for the diagnosis of a job that Kueue has not started."""
     match diagnosis:
-        case _ if diagnosis.lasting:
-            yield from _steps_for_lasting_fault(diagnosis, evidence)
+        case _ if diagnosis.is_permanent:
+            yield from _steps_for_permanent_fault(diagnosis, evidence)
         case WorkloadHeld() | AdmissionNotChecked():
             yield describe_workload(evidence)
         case AdmittedButSuspended():
@@ -92,7 +92,7 @@ def admission_steps(
             yield from _steps_for_used_quota(evidence)
 
 
-def _steps_for_lasting_fault(
+def _steps_for_permanent_fault(
     diagnosis: AdmissionDiagnosis, evidence: AdmissionEvidence
 ) -> Iterator[ManualStep]:
     """Yield the advice for a fault that stays until somebody changes the job or its queue."""

@@ -122,7 +122,7 @@ class GroupSolver(Solver[ProposedEdits]):
         drawbacks = tuple(group_prices(edits[0], losers))
         fix = Fix(
             edits,
-            harm=forbidden_reason(edits, self.pending_pod(), self.cluster),
+            veto=forbidden_reason(edits, self.pending_pod(), self.cluster),
         ).with_price(drawbacks=drawbacks, displaced_count=len(losers.waiting) + len(losers.evicted))
         # A toleration that has a drawback sends the pods to nodes that are meant for others.
         if AddToleration in map(type, edits) and any(

@@ -28,12 +28,12 @@ _NON_STRING_LITERAL: Final = r"(?i)true|false|null|-?\d+"
 def key_text(key: Address) -> str:
     """Return a key as --set takes it, such as "tolerations[0].key"."""
     text = ""
-    for step in key:
-        if isinstance(step, int):
-            text += f"[{step}]"
+    for segment in key:
+        if isinstance(segment, int):
+            text += f"[{segment}]"
         else:
             # Escape the characters that have a meaning to Helm's parser.
-            text += "." + re.sub(r"[\\.,=\[]", r"\\\g<0>", step)
+            text += "." + re.sub(r"[\\.,=\[]", r"\\\g<0>", segment)
     return text.removeprefix(".")
 
 
@@ -58,7 +58,7 @@ def ways_to_set(key: Address, value: Any, values: Any, may_print: MayPrint) -> I
     as_json: Arguments = "--set-json", f"{key_text(json_key)}={compact_json(json_value)}"
     at_once = [as_json] if may_print(json_key, json_value) else []
 
-    has_list = any(isinstance(step, int) for address, _ in single_values for step in address)
+    has_list = any(isinstance(segment, int) for address, _ in single_values for segment in address)
     is_simple = len(single_values) <= _MAX_SINGLE_VALUES and not has_list
     ways = one_by_one + at_once if is_simple else at_once + one_by_one
     yield from dict.fromkeys(ways)
@@ -66,8 +66,8 @@ def ways_to_set(key: Address, value: Any, values: Any, may_print: MayPrint) -> I
 
 def _key_of_outermost_list(key: Address) -> Address:
     """Return `key` up to its first list index, or all of it if it has none."""
-    for position, step in enumerate(key):
-        if isinstance(step, int):
+    for position, segment in enumerate(key):
+        if isinstance(segment, int):
             return key[:position]
     return key
 

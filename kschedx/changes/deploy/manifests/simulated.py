@@ -60,13 +60,13 @@ from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.change import (
+    Action,
     Apply,
     Change,
     CreateClaims,
     CreatePod,
     MarkNew,
     Settle,
-    Step,
 )
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.control_plane import ControlPlane
@@ -121,7 +121,7 @@ class ManifestApply(Scenario, kw_only=True):
         return SimulatedApply(self, run(self.control_plane, self.snapshot, self.change(), choices))
 
     def change(self) -> Change:
-        """Return the steps that create and scale workloads, and then roll out `rolling`."""
+        """Return the actions that create and scale workloads, and then roll out `rolling`."""
         release = self.control_plane.server
         growing = list(self.simulated_targets(NEW, SCALED))
         written = (*self.plan.targets_without_new_pods, *growing)
@@ -132,17 +132,17 @@ class ManifestApply(Scenario, kw_only=True):
         # A Job that is marked as new creates all its pods, and not only those that it has lost.
         jobs = [target for target in written if runs_to_completion(target.item)]
         new_owners = dict.fromkeys(target.owner for target in (*created, *jobs))
-        steps: list[Step] = [
+        actions: list[Action] = [
             MarkNew(tuple(new_owners)),
             *(CreatePod(admit_pod(pod, admission, f"applied-{pod.key}")) for pod in bare_pods),
             Apply(tuple(workloads_of(written))),
             Settle(),
         ]
         if self.rolling:
-            steps.append(Apply(tuple(workloads_of(self.rolling)), deletes_old_pods=True))
-            steps.append(Settle())
+            actions.append(Apply(tuple(workloads_of(self.rolling)), deletes_old_pods=True))
+            actions.append(Settle())
         return Change(
-            tuple(steps),
+            tuple(actions),
             conditions=Conditions(syncs_ready_daemons=False),
             setup=(CreateClaims(tuple(apply_defaults(claim, release) for claim in claims)),),
         )

@@ -161,10 +161,12 @@ def _resource_fields_for(suspect: SuspectField, pod_set: PodSet) -> Iterable[Sus
 
 def _as_suspect(resource_field: ResourceField) -> SuspectField:
     """Return a resource's field as a `SuspectField`, without the list indexes in its path."""
-    steps = (
-        step for step in resource_field.path if not (isinstance(step, str) and step.isdecimal())
+    segments = (
+        segment
+        for segment in resource_field.path
+        if not (isinstance(segment, str) and segment.isdecimal())
     )
-    return SuspectField(("spec", *steps), object=ObjectName.of(resource_field.resource))
+    return SuspectField(("spec", *segments), object=ObjectName.of(resource_field.resource))
 
 
 class PlannedStage(Record):

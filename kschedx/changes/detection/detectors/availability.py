@@ -79,7 +79,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
 
 
 def _effects_to_judge(change: ChangeResult) -> Iterator[Effect]:
-    """Yield the change's effects, but omit or mark those whose lasting loss is only a guess."""
+    """Yield the change's effects, but omit or mark those whose permanent loss is only a guess."""
     if not change.world.settled:  # the simulation has reached no final state
         return
     unchecked_rollouts = {
@@ -114,7 +114,7 @@ def explain_loss(risk: Risk, change: ChangeResult) -> Risk:
     new_pod = "" if risk.cause else "its new pod"
     why = why_pods_are_missing(world, risk.effect.owner, new_pod)
     if risk.cause and why.cause:  # the verdict has room for the preemption only
-        return replace(risk, rows=(Row(Label.WHY, why.reason, is_replayed=True),))
+        return replace(risk, rows=(Row(Label.WHY, why.reason, is_computed=True),))
     return replace(risk, cause=why.reason or risk.cause, rows=why.rows)
 
 

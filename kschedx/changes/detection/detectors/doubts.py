@@ -200,6 +200,6 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
         return
     # A workload that loses all its Ready pods has an outage, whatever its budget says.
     if any(effect.dips and not effect.goes_down for effect in change.effects):
-        # After a failure of nodes, budgets decide whether a lasting loss counts as surviving.
+        # After a failure of nodes, budgets decide whether a permanent loss counts as surviving.
         is_about_outcome = is_node_failure and bool(harmed_effects(change.effects))
         yield replace(unread_budgets_doubt(world), is_about_outcome=is_about_outcome)

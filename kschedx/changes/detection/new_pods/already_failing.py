@@ -46,7 +46,7 @@ def find_already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
             continue
         if target.before is None:
             yield from _check_predecessors(applied, target)
-        elif typo := _lasting_selector_typo(applied, target, target.before):
+        elif typo := _permanent_selector_typo(applied, target, target.before):
             yield RiskOrigin(name, f"{name} has no pods", typo)
         elif target.change == CHANGED:  # a rollout that does not stop replaces the failing pods
             reasons[name] = _why_failing(applied, target) if name in stuck else ""
@@ -71,7 +71,7 @@ def _add_failing_resources(applied: SimulatedApply, reasons: dict[ObjectName, st
             reasons[change.shown] = _why_not_ready(applied.rolled_out, change.other_pods)
 
 
-def _lasting_selector_typo(applied: SimulatedApply, target: Target, old: Object) -> str:
+def _permanent_selector_typo(applied: SimulatedApply, target: Target, old: Object) -> str:
     """Describe a typo in a nodeSelector that keeps a DaemonSet off all nodes; "" without one.
 
     It only counts if the old version `old` has such a typo too.

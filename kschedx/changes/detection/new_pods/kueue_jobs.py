@@ -4,8 +4,8 @@ For example, a Job that asks for more GPUs than its ClusterQueue has would stay 
 This module builds the Workload object that Kueue would create for each job, and diagnoses it like a
 real one. A job that only has to wait for its turn is not reported.
 
-A diagnosis is `lasting` if the job waits until somebody changes it or its queue. The evidence has a
-`fit` if the job's pods were tried on the nodes.
+A diagnosis is `is_permanent` if the job waits until somebody changes it or its queue. The evidence
+has a `fit` if the job's pods were tried on the nodes.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -116,12 +116,12 @@ class KueueJobs(Record, dict=True):
         answer replaces that of the ordinary simulation.
         """
         new = (job for job in self.jobs if job.is_new)
-        return {job.name for job in new if job.diagnosis.lasting or job.evidence.fit}
+        return {job.name for job in new if job.diagnosis.is_permanent or job.evidence.fit}
 
     def never_admitted(self) -> Iterator[RiskOrigin]:
         """Yield each workload that waits until somebody changes it or its queue."""
         for job in self.jobs:
-            if not job.diagnosis.lasting:
+            if not job.diagnosis.is_permanent:
                 continue
             evidence = job.evidence
             diagnosis = job.diagnosis
@@ -136,7 +136,7 @@ class KueueJobs(Record, dict=True):
     def without_nodes(self) -> Iterator[RiskOrigin]:
         """Yield each new workload that can get quota, but not nodes for all pods."""
         for job in self.jobs:
-            if not job.is_new or job.diagnosis.lasting:
+            if not job.is_new or job.diagnosis.is_permanent:
                 continue
             fit = job.evidence.fit or job.fit_in_any_flavor()
             # A rescue is a preemption, or a node that an autoscaler adds.
@@ -157,7 +157,7 @@ class KueueJobs(Record, dict=True):
     def not_checked(self) -> Iterator[RiskOrigin]:
         """Yield each workload whose admission or nodes could not be decided."""
         for job in self.jobs:
-            if not job.has_pods or job.diagnosis.lasting:
+            if not job.has_pods or job.diagnosis.is_permanent:
                 continue
             evidence = job.evidence
             headline = f"the admission of {job.name} is not checked"

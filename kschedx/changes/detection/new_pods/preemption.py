@@ -136,7 +136,7 @@ def _headline(subject: str, outcome: Outcome, effects: Sequence[Effect], naming:
 
 
 def _victim_row(victim: str) -> Row:
-    return Row(Label.PREEMPTION, f"evicts {victim}", is_detail=True, is_replayed=True)
+    return Row(Label.PREEMPTION, f"evicts {victim}", is_detail=True, is_computed=True)
 
 
 def _budget_rows(

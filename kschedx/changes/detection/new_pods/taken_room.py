@@ -62,7 +62,7 @@ def _workloads_taking_room(
             f"{name} {verb} take the room that the rollout of {rolling} frees",
             rows=(
                 Row(Label.NEEDS, f"{competitors[0].takes}, which {pods} on {nodes}"),
-                Row(Label.HARM, deadlock_clause(rolling, result), is_replayed=True),
+                Row(Label.HARM, deadlock_clause(rolling, result), is_computed=True),
             ),
             about=str(rolling),
             amount=len(competitors),

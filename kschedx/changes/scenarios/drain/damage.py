@@ -30,7 +30,7 @@ def end_state_beyond_blockers(run: DrainRun, blockers: Blockers | None) -> Drain
     """Return a drain's end state, with the harm that follows once it is unblocked.
 
     Only harm is added that does not depend on how the user unblocks the drain. That leaves out the
-    workloads of the blocking budgets. It also leaves out lasting losses if a budget waits for
+    workloads of the blocking budgets. It also leaves out permanent losses if a budget waits for
     room, because a fix that adds room may prevent those too.
     """
     if blockers is None or blockers.unblocked is None or not run.stopped_at:

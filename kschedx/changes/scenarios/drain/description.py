@@ -18,7 +18,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
 from kschedx.changes.scenarios.drain.local_data import lost_claims, tied_node
-from kschedx.changes.scenarios.drain.maintenance import NodeStep, SimulatedMaintenance
+from kschedx.changes.scenarios.drain.maintenance import NodeEvent, SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import (
     BlockedPod,
     BudgetUse,
@@ -156,7 +156,7 @@ class _DrainRunBuilder:
         )
         return DrainEndState(
             completes=completes,
-            seconds=max((step.at for step in simulated.steps), default=0),
+            seconds=max((node_event.at for node_event in simulated.node_events), default=0),
             cordoned=() if plan.replacement else plan.nodes,
             workloads=outcomes,
             effects=simulated.effects,
@@ -393,15 +393,15 @@ class _DrainRunBuilder:
 
         Similar events that happen at the same moment are merged into one.
         """
-        node_steps = deque(self.simulated.steps)
+        node_events = deque(self.simulated.node_events)
         events = self.world.events
         reported_pending: set[tuple[str, str]] = set()
         merge_keys = list(self._merge_keys())
         for merge_key, group in groupby(range(len(events)), key=merge_keys.__getitem__):
             positions = list(group)
-            # A step's `events` is the number of pod events that happened before the step.
-            while node_steps and node_steps[0].events <= positions[0]:
-                yield self._node_entry(node_steps.popleft())
+            # A node event's `events` is the number of pod events that happened before it.
+            while node_events and node_events[0].events <= positions[0]:
+                yield self._node_entry(node_events.popleft())
             if merge_key is None:
                 continue
             merged = [events[position] for position in positions]
@@ -415,7 +415,7 @@ class _DrainRunBuilder:
                 reported_pending.update((event.pod.key, event.pod.uid) for event in merged)
             if merged:
                 yield self._pod_entry(merge_key.code, merged)
-        yield from map(self._node_entry, node_steps)
+        yield from map(self._node_entry, node_events)
 
     def _merge_keys(self) -> Iterator[_MergeKey | None]:
         """Yield one key per event, which the timeline uses to group similar events.
@@ -448,14 +448,20 @@ class _DrainRunBuilder:
         return _MergeKey(event.at, event.code, detail)
 
     @staticmethod
-    def _node_entry(step: NodeStep) -> DrainEvent:
+    def _node_entry(node_event: NodeEvent) -> DrainEvent:
         """Return the entry of the timeline for an action on a node, such as a cordon."""
         predicate = {
             "not-drained": "is not empty, and kubectl drain gives up",
             "refused": "keeps its pods: kubectl drain refuses to begin",
             "waits": "is not empty, and nothing changes any more: kubectl drain waits forever",
-        }.get(step.action, step.action)
-        return DrainEvent(step.at, step.action, (), (step.node,), f"{step.node} {predicate}")
+        }.get(node_event.action, node_event.action)
+        return DrainEvent(
+            node_event.at,
+            node_event.action,
+            (),
+            (node_event.node,),
+            f"{node_event.node} {predicate}",
+        )
 
     def _pod_entry(self, code: str, events: list[SimulationEvent]) -> DrainEvent:
         """Return the one entry of the timeline for merged events, which all have this code."""

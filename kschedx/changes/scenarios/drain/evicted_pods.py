@@ -22,7 +22,7 @@ def pending_rows(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[Row
     This is for an answer whose verdict is about something else, and so does not give that reason.
     """
     summary = why_pod_stays_pending(simulated.world, live)
-    yield Row(Label.WHY, f"{summary.symptom}: {summary.cause}", is_replayed=True)
+    yield Row(Label.WHY, f"{summary.symptom}: {summary.cause}", is_computed=True)
     yield from (row.as_detail() for row in summary.rows)
 
 

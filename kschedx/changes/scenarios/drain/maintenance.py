@@ -40,7 +40,7 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.pod_counts import has_failure_on_record
 from kschedx.replay.simulate import nodes
 from kschedx.replay.simulate.autoscaler import mark_unknown_scale_ups
-from kschedx.replay.simulate.change import Change, EvictByTaints, Step, Wait
+from kschedx.replay.simulate.change import Action, Change, EvictByTaints, Wait
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.controllers.disruption import covered_pods
 from kschedx.replay.simulate.effect import Effect, worst_first
@@ -126,7 +126,7 @@ class Maintenance(Scenario):
             ),
         )
         result = run(self.control_plane, self.snapshot, change, choices)
-        return SimulatedMaintenance.of(self, result, cast("DrainEnd", result.step_results[0]))
+        return SimulatedMaintenance.of(self, result, cast("DrainEnd", result.action_results[0]))
 
     def _added_nodes_that_are_selected(self) -> list[str]:
         if self.selector is None:
@@ -160,18 +160,18 @@ def is_bound_to_fail(world: World, live: LivePod) -> bool:
     return not is_changed and world.initial.unready.is_bound_to_fail(live, world.snapshot)
 
 
-class Drain(Step):
+class Drain(Action):
     """Drain nodes, replace them in an upgrade, and wait until the last new pods have started."""
 
     plan: Maintenance
     settles: bool = True
-    """Whether the step waits for the new pods. kubectl itself ends when the old ones are gone."""
+    """Whether the action waits for the new pods. kubectl itself ends when the old ones are gone."""
 
     def perform(self, simulation: Simulation) -> DrainEnd:
         return _Drainer(self.plan, simulation).drain(settles=self.settles)
 
 
-class SettleNewPods(Step):
+class SettleNewPods(Action):
     """Wait until the last new pods have started.
 
     A new pod whose fate depends on an unknown decision of an autoscaler is marked as not checked.
@@ -188,28 +188,24 @@ class SettleNewPods(Step):
 
 
 class DrainEnd(Record):
-    """How the step `Drain` has ended. `SimulatedMaintenance` explains the fields."""
+    """How the action `Drain` has ended. `SimulatedMaintenance` explains the fields."""
 
     drained: tuple[DrainedNode, ...]
-    steps: tuple[NodeStep, ...]
+    node_events: tuple[NodeEvent, ...]
     operators: Operators
     unfinished: frozenset[Owner]
     doubts: tuple[Doubt, ...]
 
 
-class NodeStep(Record):
+class NodeEvent(Record):
     """One action on a node during a drain or upgrade, such as cordoning the node."""
 
     at: Seconds
     action: str
-    """What happened to the node, as a code.
-
-    It is "cordoned", "removed", "added" or "uncordoned". At the end of a drain, it is the outcome
-    from `DrainedNode.ending`, such as "drained".
-    """
+    """One of "cordoned", "removed", "added", "uncordoned", or a drain's `DrainedNode.ending`."""
     node: str
     events: int
-    """Number of pod events that happened before this step."""
+    """Number of pod events that happened before this one."""
 
 
 class SimulatedMaintenance(Record, dict=True):
@@ -219,7 +215,7 @@ class SimulatedMaintenance(Record, dict=True):
     result: Result
     drained: tuple[DrainedNode, ...]
     """The result of each node's drain, in the order in which the drains ended."""
-    steps: tuple[NodeStep, ...]
+    node_events: tuple[NodeEvent, ...]
     operators: Operators
     """The simulated operators of the drained pods, such as that of a database."""
     unfinished: frozenset[Owner]
@@ -237,7 +233,9 @@ class SimulatedMaintenance(Record, dict=True):
             world, (event.workload for event in world.events if event.code == "ready")
         )
         set_aside_undecided(world)
-        return cls(plan, result, end.drained, end.steps, end.operators, end.unfinished, end.doubts)
+        return cls(
+            plan, result, end.drained, end.node_events, end.operators, end.unfinished, end.doubts
+        )
 
     @property
     def world(self) -> World:
@@ -403,7 +401,7 @@ class SimulatedMaintenance(Record, dict=True):
 
 
 class _Drainer:
-    """Carries out a `Maintenance` in a running simulation, and records its steps."""
+    """Carries out a `Maintenance` in a running simulation, and records its events."""
 
     def __init__(self, maintenance: Maintenance, simulation: Simulation) -> None:
         self._plan = maintenance
@@ -411,7 +409,7 @@ class _Drainer:
         self.world = simulation.world
         self._api = EvictionApi(self.world)
         self.drained: list[DrainedNode] = []
-        self.steps: list[NodeStep] = []
+        self.node_events: list[NodeEvent] = []
         self.unfinished = frozenset[Owner]()
         self._new_node_count = 0
         self._models = iter(maintenance.replacement.models if maintenance.replacement else ())
@@ -444,7 +442,7 @@ class _Drainer:
             SettleNewPods().perform(self.simulation)
         doubts = tuple(self._doubts())
         return DrainEnd(
-            tuple(self.drained), tuple(self.steps), self.operators, self.unfinished, doubts
+            tuple(self.drained), tuple(self.node_events), self.operators, self.unfinished, doubts
         )
 
     def _doubts(self) -> Iterator[Doubt]:
@@ -462,13 +460,13 @@ class _Drainer:
         pods = [live for live in self.world.store.pods_of_workload(Owner.of(item)) if live.active]
         return sum(live.ready for live in pods) < max(item.desired_pods, len(pods))
 
-    def _record_step(self, action: str, node: str, at: Seconds | None = None) -> None:
+    def _record(self, action: str, node: str, at: Seconds | None = None) -> None:
         at = self.world.now if at is None else at
-        self.steps.append(NodeStep(at, action, node, len(self.world.events)))
+        self.node_events.append(NodeEvent(at, action, node, len(self.world.events)))
 
     def _cordon_all(self) -> None:
         for name in self._plan.nodes:
-            self._record_step("cordoned", name)
+            self._record("cordoned", name)
             nodes.cordon(self.world, name)
 
     def _replace_all(self, replacement: NodeReplacement) -> None:
@@ -497,12 +495,12 @@ class _Drainer:
     def _bring_back(self, name: str, replacement: NodeReplacement) -> None:
         """Uncordon a drained node, or replace it with a new one, as the strategy says."""
         if replacement.comes_back is NodeReturn.UNCORDONED:
-            self._record_step("uncordoned", name)
+            self._record("uncordoned", name)
             nodes.uncordon(
                 self.world, replacement.upgrade_node(self.world.cluster.nodes[name].node)
             )
             return
-        self._record_step("removed", name)
+        self._record("removed", name)
         nodes.remove(self.world, name)
         if replacement.comes_back is NodeReturn.SAME_NAME:
             self._add_node(name, like=name)
@@ -517,7 +515,7 @@ class _Drainer:
         names = [f"new-{number + 1}" for number in range(self._new_node_count)]
         self._run_kubectl([(name,) for name in names])
         for name in names:
-            self._record_step("removed", name)
+            self._record("removed", name)
             nodes.remove(self.world, name)
         self._advance_clock(NODE_DOWNTIME_SECONDS)
 
@@ -546,7 +544,7 @@ class _Drainer:
 
     def _add_node(self, name: str, like: str) -> None:
         """Add an upgraded node that copies the next of `models`, or else the old node `like`."""
-        self._record_step("added", name)
+        self._record("added", name)
         old = self._plan.snapshot.all(Node)[like]
         replacement = self._plan.replacement or NodeReplacement()
         model = next(self._models, old)
@@ -562,7 +560,7 @@ class _Drainer:
         for names in calls:
             for name in names:
                 if not self.world.cluster.nodes[name].node.spec.unschedulable:
-                    self._record_step("cordoned", name)  # `KubectlDrain` does the cordoning
+                    self._record("cordoned", name)  # `KubectlDrain` does the cordoning
         running = [
             KubectlDrain(self.world, self._api, names, self._plan.options) for names in calls
         ]
@@ -583,7 +581,7 @@ class _Drainer:
                     kubectl.give_up()
         results = [result for kubectl in running for result in kubectl.results]
         for result in results:
-            self._record_step(result.ending, result.node, result.ended)
+            self._record(result.ending, result.node, result.ended)
         self.drained += results
         return all(result.drained for result in results)
 

@@ -46,16 +46,16 @@ def _returning_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
     if _is_blocked_by_returning_pod(simulated):
         return []
     cordoned: set[str] = set()
-    later_steps = list(simulated.steps)
+    later_events = list(simulated.node_events)
     bound_pods = []
     for position, event in enumerate(simulated.world.events):
-        # A step's `events` is the number of pod events that happened before the step.
-        while later_steps and later_steps[0].events <= position:
-            step = later_steps.pop(0)
-            if step.action == "cordoned":
-                cordoned.add(step.node)
-            elif step.action in ("uncordoned", "removed"):
-                cordoned.discard(step.node)
+        # A node event's `events` is the number of pod events that happened before it.
+        while later_events and later_events[0].events <= position:
+            node_event = later_events.pop(0)
+            if node_event.action == "cordoned":
+                cordoned.add(node_event.node)
+            elif node_event.action in ("uncordoned", "removed"):
+                cordoned.discard(node_event.node)
         if event.code == "bound" and event.node in cordoned and not is_one_per_node(event.pod.pod):
             bound_pods.append(event.pod)
     # A pod without the toleration got its node because the user's script has uncordoned it.

@@ -144,11 +144,11 @@ def with_tested_timeout(run: SimulatedMaintenance) -> SimulatedMaintenance:
     def correct_blame(node: DrainedNode) -> DrainedNode:
         if not node.out_of_time or node.node not in still_stuck:
             return node
-        lasting_budgets = {blocked.budgets for blocked in still_stuck[node.node].blocked}
+        permanent_budgets = {blocked.budgets for blocked in still_stuck[node.node].blocked}
         still_blocked = tuple(
             blocked
             for blocked in node.blocked
-            if blocked.budgets and blocked.budgets in lasting_budgets
+            if blocked.budgets and blocked.budgets in permanent_budgets
         )
         return replace(node, blocked=still_blocked, out_of_time=False) if still_blocked else node
 

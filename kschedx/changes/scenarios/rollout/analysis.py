@@ -85,10 +85,10 @@ class RolloutAnalysis(Record, dict=True):
         best = next((run for run in runs if run.succeeds), worst)
         rollout = worst.rollout
         seeks_better_run = not best.succeeds and order != "worst"
-        if seeks_better_run and dip is not None and isinstance(rollout.steps[0], Scalable):
+        if seeks_better_run and dip is not None and isinstance(rollout.versions[0], Scalable):
             # The rollout may end before the autoscaler reacts, and then needs less room.
-            steps = (rollout.steps[0].with_replicas(dip), *rollout.steps)
-            best = replace(rollout, steps=steps).simulate()
+            versions = (rollout.versions[0].with_replicas(dip), *rollout.versions)
+            best = replace(rollout, versions=versions).simulate()
             if order == "best" and best.succeeds:
                 worst = best
         elif seeks_better_run and best.pods_assumed_not_to_recover:
@@ -106,7 +106,7 @@ class RolloutAnalysis(Record, dict=True):
         if with_new_pods and worst.succeeds and not worst.world.not_checked:
             candidates = extra_pods(rollout.control_plane, rollout.snapshot)
             arrivals, new_pod, worst = search_blocking_pod(worst, candidates)
-        stuck = StuckRollout(worst.with_lasting_wait(), new_pod, tests_blame=True)
+        stuck = StuckRollout(worst.with_permanent_wait(), new_pod, tests_blame=True)
         return cls(stuck, best, after_wait=worst, arrivals=arrivals, replicas_drop=dip is not None)
 
     @property

@@ -63,7 +63,7 @@ class StuckRollout(Record, dict=True):
     @property
     def item(self) -> Rollable:
         """The first version of the workload that is applied."""
-        return self.worst.rollout.steps[0]
+        return self.worst.rollout.versions[0]
 
     @property
     def cluster(self) -> ClusterView:
@@ -73,7 +73,7 @@ class StuckRollout(Record, dict=True):
     @property
     def pod(self) -> Pod:
         """A pod made from the template of the last version that is applied."""
-        item = self.worst.rollout.steps[-1]
+        item = self.worst.rollout.versions[-1]
         return pod_from_template(item.template, item, item.name, {}, "")
 
     @property
@@ -126,7 +126,7 @@ class StuckRollout(Record, dict=True):
             target = f"revision {number}" if number else "the previous revision"
             old = rolled_back_to(old, previous, rollout.snapshot)
 
-        latest = rollout.steps[-1]
+        latest = rollout.versions[-1]
         if latest.templates == old.templates:
             return None
         restored = latest.with_templates_of(old)
@@ -134,8 +134,8 @@ class StuckRollout(Record, dict=True):
             return None  # the old templates cannot be put back into this version
         # kschedx keeps some fields of a template in annotations, so those are restored too.
         metadata = replace(latest.metadata, annotations=old.metadata.annotations)
-        steps = (*rollout.steps, replace(restored, metadata=metadata))
-        rolled_back = replace(rollout, steps=steps).simulate(self.worst.choices.repeat())
+        versions = (*rollout.versions, replace(restored, metadata=metadata))
+        rolled_back = replace(rollout, versions=versions).simulate(self.worst.choices.repeat())
 
         is_restart = not target and differences(old, latest) == (RESTARTED,)
         action = "undoing the restart" if is_restart else "restoring the old template"

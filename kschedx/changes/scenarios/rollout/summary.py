@@ -91,7 +91,7 @@ class RolloutSummarizer(Record, dict=True):
     def _explain_hold(self) -> Summary:
         """Explain a rollout that waits for something outside, or that a setting holds."""
         run = self.run
-        if wait := self.rollout.lasting_wait:
+        if wait := self.rollout.permanent_wait:
             outlook = f"The new pods fit, so it can go on once {wait.until}."
             return Summary(run.reason, outlook=outlook, symptom="it has to wait")
         return Summary(run.reason, outlook=self._describe_kept_pods())
@@ -229,7 +229,7 @@ class RolloutSummarizer(Record, dict=True):
         counts = event_counts(self.rollout)
         if scale_up := describe_added_nodes(self.run.end_state):
             text = f"{scale_up}, and until then a pod is Pending"
-            yield Row(Label.AUTOSCALER, text, is_replayed=True)
+            yield Row(Label.AUTOSCALER, text, is_computed=True)
         if step is not None and step.name and step.peak_pods > self.run.wanted:
             text = f"needs room for {step.peak_pods} pods at its peak, instead of {self.run.wanted}"
             yield Row(Label.STRATEGY, text, is_detail=not self.outcome.finding)

@@ -123,7 +123,7 @@ class RoomReserved(LacksRoom):
         pods = inflect(len(self.pods), "a nominated pod", f"{len(self.pods)} nominated pods")
         yield from needs_rows([self.resource], evidence)
         text = f"{free} on {self.node}, held for {pods} of the same or a higher priority"
-        yield Row(Label.FREE, text, is_replayed=True)
+        yield Row(Label.FREE, text, is_computed=True)
 
     def short_resource(self, evidence: Evidence) -> tuple[str, str]:
         return self.node, self.resource
@@ -305,7 +305,7 @@ def _scattered_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
             f"{evidence.unit(resource).amount(total)} on {len(shortage.nodes)} nodes together, "
             "but a pod needs all of its request on one"
         )
-        yield Row(Label.FREE, text, is_replayed=True)
+        yield Row(Label.FREE, text, is_computed=True)
 
 
 def _competitor_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:

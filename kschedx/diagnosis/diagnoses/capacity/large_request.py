@@ -205,7 +205,7 @@ class PodTooLarge(LacksRoom):
             if 0 < free < self.usable * _LOW_FREE_SHARE:
                 now = evidence.unit(self.resource).amount(free)
                 text = f"at most {now} beside the running pods"
-                yield Row(Label.FREE, text, is_replayed=True)
+                yield Row(Label.FREE, text, is_computed=True)
         if (proven := self.request_used_before(evidence)) is not None:
             has_several_containers = len(evidence.pod.spec.containers) > 1
             whose = f" for container {proven.container}" if has_several_containers else ""

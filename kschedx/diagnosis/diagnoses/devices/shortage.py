@@ -279,7 +279,7 @@ class DevicesInUse(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         free = f"{self.free or 'none'} of {format_count(self.matching, 'suitable device')}"
-        yield Row(Label.FREE, f"{free} {device_shortage(evidence).node_phrase}", is_replayed=True)
+        yield Row(Label.FREE, f"{free} {device_shortage(evidence).node_phrase}", is_computed=True)
         if self.holders:
             yield Row(Label.USED_BY, join_few_names(self.holders))
         yield from _claim_rows(evidence)
@@ -390,7 +390,7 @@ _COMBINATION_OBSTACLES: Final = (ConstraintViolated, TakenByThisPod, type(None))
 
 def _replayed_row(text: str) -> Row:
     """Return a Found row for a fact that comes from replaying the scheduler."""
-    return Row(Label.FOUND, text, is_replayed=True)
+    return Row(Label.FOUND, text, is_computed=True)
 
 
 def device_shortage(evidence: Evidence) -> DeviceShortage:

@@ -41,7 +41,7 @@ from kschedx.model.ecosystem.kubelet import (
     likely_intended_memory,
 )
 from kschedx.model.ecosystem.start_failures import (
-    LASTING_ERRORS,
+    PERMANENT_ERRORS,
     PULL_ADVICE,
 )
 from kschedx.rows.row import Label, Row
@@ -77,7 +77,7 @@ class ImageNotPulled(PlacedDiagnosis):
     helps = (
         "Correct the image's name or tag, add a pull secret, or repair the access to the registry."
     )
-    lasting_errors = LASTING_ERRORS | {Meaning.NOT_FOUND}
+    permanent_errors = PERMANENT_ERRORS | {Meaning.NOT_FOUND}
 
     container: str
     image: str

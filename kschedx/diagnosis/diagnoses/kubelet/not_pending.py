@@ -283,6 +283,6 @@ class NoLongerFits(Diagnosis):
         drift = evidence.placement.drift if evidence.placement is not None else ()
         for cause in drift[:_MAX_CAUSES]:
             text = f"{self.node} would reject it: {', and '.join(cause.clauses)}"
-            yield Row(Label.NODES, text, is_replayed=True)
+            yield Row(Label.NODES, text, is_computed=True)
         if is_one_per_node(evidence.pod):
             yield Row(Label.THEN, "its replacement would not run, as it is tied to that node")

@@ -17,7 +17,7 @@ from kschedx.model.cluster.status.events import ReportedMessage, events_of
 from kschedx.model.cluster.status.needs import Need, NeedKind
 from kschedx.model.cluster.wording.statements import Origin
 from kschedx.model.ecosystem.event_phrases import Meaning
-from kschedx.model.ecosystem.start_failures import LASTING_ERRORS, PULL_ADVICE
+from kschedx.model.ecosystem.start_failures import PERMANENT_ERRORS, PULL_ADVICE
 from kschedx.rows.row import Label, Row
 
 
@@ -25,7 +25,7 @@ class PlacedDiagnosis(Diagnosis):
     """A reason why a pod that has a node is still Pending."""
 
     fixed_state = "is Pending on {node}"
-    lasting_errors: ClassVar[Set[Meaning | str]] = LASTING_ERRORS
+    permanent_errors: ClassVar[Set[Meaning | str]] = PERMANENT_ERRORS
     """The errors that will not fix themselves, as the kubelet's reasons or as meanings."""
 
     node: str
@@ -54,8 +54,10 @@ class PlacedDiagnosis(Diagnosis):
         symptom = progress_of(evidence).symptom
         if symptom is None or symptom.is_stale(evidence.cluster.calendar):
             return None
-        is_lasting = symptom.reason in self.lasting_errors or symptom.meaning in self.lasting_errors
-        return STAYS if is_lasting else None
+        is_permanent = (
+            symptom.reason in self.permanent_errors or symptom.meaning in self.permanent_errors
+        )
+        return STAYS if is_permanent else None
 
     def need_on_node(self, kind: NeedKind, name: str) -> Need:
         """Return a `Need` for something that the pod's node must have, such as a CSI driver."""

@@ -338,7 +338,7 @@ class PartnerMisplaced(Diagnosis):
         yield from rows_beside_obstacle(self.nodes, evidence)
         if self.otherwise:
             nodes = name_or_count_nodes(self.otherwise, evidence)
-            yield Row(Label.NODES, f"{nodes} could take it without that rule", is_replayed=True)
+            yield Row(Label.NODES, f"{nodes} could take it without that rule", is_computed=True)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:

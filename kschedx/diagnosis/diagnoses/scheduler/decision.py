@@ -44,7 +44,7 @@ def describe_fitting_nodes(evidence: Evidence) -> str:
 
 def fits_row(evidence: Evidence) -> Row:
     """Return the Nodes row of a pod that fits in the replay."""
-    return Row(Label.NODES, f"it fits {describe_fitting_nodes(evidence)}", is_replayed=True)
+    return Row(Label.NODES, f"it fits {describe_fitting_nodes(evidence)}", is_computed=True)
 
 
 def rows_if_tried(evidence: Evidence, condition: str) -> Iterator[Row]:
@@ -58,10 +58,10 @@ def rows_if_tried(evidence: Evidence, condition: str) -> Iterator[Row]:
         return
     if tried.attempt.winners:
         text = f"{condition}, it would fit {describe_fitting_nodes(tried)}"
-        yield Row(Label.NODES, text, is_replayed=True)
+        yield Row(Label.NODES, text, is_computed=True)
     elif tried.situation is not Situation.NOT_CHECKED:
         text = f"{condition}, it stays Pending: {evidence.reason_if_tried}"
-        yield Row(Label.THEN, text, is_replayed=True)
+        yield Row(Label.THEN, text, is_computed=True)
 
 
 def scheduler_need(evidence: Evidence) -> Need:

@@ -450,7 +450,7 @@ def _rows_on_later_pods(evidence: Evidence) -> Iterator[Row]:
     yield from eviction_rows(outcome, naming, Label.PREEMPTION)
     if obstacle := what_stops_the_rest(outcome, naming):
         condition = "depending on timing, " if outcome.may_fail else ""
-        yield Row(Label.THEN, f"{condition}{obstacle}", is_replayed=True)
+        yield Row(Label.THEN, f"{condition}{obstacle}", is_computed=True)
 
 
 class FitsNow(Diagnosis):
@@ -483,7 +483,7 @@ class FitsNow(Diagnosis):
         subject = "with your changes, it" if evidence.snapshot.has_what_if_changes else "it"
         if 0 < len(attempt.feasible) < attempt.node_count:
             text = f"{subject} fits {len(attempt.feasible)} of {attempt.node_count} nodes"
-            yield Row(Label.NODES, text, is_replayed=True)
+            yield Row(Label.NODES, text, is_computed=True)
         if attempt.by_nomination:
             yield Row(Label.NODES, f"it is nominated for {self.nodes[0]}, which is tried first")
         if waited := overdue_wait_seconds(evidence):

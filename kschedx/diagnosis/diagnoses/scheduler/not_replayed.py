@@ -240,7 +240,7 @@ class FieldsNotRead(NotReplayed):
         if (gap := evidence.gap) is not None:
             yield Row(Label.UNSURE, gap.consequence)
         if gap is not None and gap.obstacle:
-            yield Row(Label.FOUND, f"one obstacle in the replay: {gap.obstacle}", is_replayed=True)
+            yield Row(Label.FOUND, f"one obstacle in the replay: {gap.obstacle}", is_computed=True)
 
 
 def shown_state(evidence: Evidence) -> ShownState | None:

@@ -103,7 +103,7 @@ def next_obstacle_rows(evidence: Evidence) -> Iterator[Row]:
     also_blocked = evidence.also_blocked
     if also_blocked is not None and also_blocked.rejection:
         next_cause = also_blocked.rejection[0]
-        yield Row(Label.THEN, f"it stays Pending: {next_cause.message}", is_replayed=True)
+        yield Row(Label.THEN, f"it stays Pending: {next_cause.message}", is_computed=True)
 
 
 def is_from_template(claim: str, evidence: Evidence) -> bool:

@@ -245,7 +245,7 @@ class VolumeInZone(Diagnosis):
             text = (
                 f"{name_or_count_nodes(nodes, evidence)} could take it, but cannot reach the volume"
             )
-            yield Row(Label.NODES, text, is_replayed=True)
+            yield Row(Label.NODES, text, is_computed=True)
             return
 
         resource = shortage.resource
@@ -257,7 +257,7 @@ class VolumeInZone(Diagnosis):
         else:
             where = f"{emptiest.name}, which cannot reach the volume"
         free = evidence.unit(resource).amount(emptiest.free(resource))
-        yield Row(Label.FREE, f"{free} on {where}", is_replayed=True)
+        yield Row(Label.FREE, f"{free} on {where}", is_computed=True)
 
 
 def _remark_on_no_common_node(
@@ -420,12 +420,12 @@ class VolumeOnNode(VolumeInZone):
         if diagnosis is None or not diagnosis.local:
             return None
         groups = other_rejection_groups(evidence, nodes_out_of_reach(evidence))
-        are_obstacles_lasting = all(
+        are_obstacles_permanent = all(
             is_down(group) or isinstance(group.cause, PodAntiAffinityConflict | RepelledByPod)
             for group in groups
         )
         are_all_excluded = evidence.situation is Situation.PLACEMENT_EXCLUDES_ALL
-        return replace(diagnosis, last_resort=are_obstacles_lasting and are_all_excluded)
+        return replace(diagnosis, last_resort=are_obstacles_permanent and are_all_excluded)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:

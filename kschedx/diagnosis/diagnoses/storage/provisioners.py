@@ -55,7 +55,7 @@ from kschedx.model.cluster.storage.storage_classes import (
 from kschedx.model.cluster.wording.statements import Origin
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.scheduler_advice import PRE_BIND_REASON
-from kschedx.model.ecosystem.start_failures import LASTING_ERRORS
+from kschedx.model.ecosystem.start_failures import PERMANENT_ERRORS
 from kschedx.model.ecosystem.storage_drivers import MIGRATED_PROVISIONERS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.rows.row import Label, Row
@@ -211,7 +211,7 @@ class ProvisioningFailed(ClaimDiagnosis):
         failure = provisioning_failure(self.claim_object(evidence), evidence)
         if failure is None or failure.is_stale(evidence.cluster.calendar):
             return None
-        is_permanent = failure.meaning in LASTING_ERRORS or zone_without_node(failure, evidence)
+        is_permanent = failure.meaning in PERMANENT_ERRORS or zone_without_node(failure, evidence)
         return STAYS if is_permanent else None
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:

@@ -125,7 +125,7 @@ def rows_on_later_trouble(evidence: Evidence) -> Iterator[Row]:
     naming = Naming(evidence.cluster, evidence.pod.namespace)
     if outcome.harm.most:
         victims = naming.pods([key for loss in outcome.harm.losses for key in loss.pods])
-        yield Row(Label.THEN, f"its new pods may preempt {victims}", is_replayed=True)
+        yield Row(Label.THEN, f"its new pods may preempt {victims}", is_computed=True)
     stop = outcome.stop
     if stop is None or stop.code not in LACKING_STOP_CODES:
         return
@@ -134,7 +134,7 @@ def rows_on_later_trouble(evidence: Evidence) -> Iterator[Row]:
     has_name = stop.pod and workload_kind(outcome.workload.kind).has_ordinals
     obstacle = describe_stop(stop, f"the new {naming.name(stop.pod)}" if has_name else "a new pod")
     verdict = "may not be" if outcome.may_fail else "is not"
-    yield Row(Label.THEN, f"waiting {verdict} enough: later, {obstacle}", is_replayed=True)
+    yield Row(Label.THEN, f"waiting {verdict} enough: later, {obstacle}", is_computed=True)
 
 
 def _awaited_quota(evidence: Evidence) -> str:

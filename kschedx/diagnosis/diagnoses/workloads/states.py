@@ -262,9 +262,9 @@ class JobsPileUp(WorkloadDiagnosis):
         skips_runs = item.spec.concurrency_policy == "Forbid"
         stuck_jobs = set()
         for pod in progress.active_pods(subject_of(evidence).pods):
-            is_lasting = not pod.spec.node_name or _is_past_deadline(pod, evidence)
+            is_permanent = not pod.spec.node_name or _is_past_deadline(pod, evidence)
             # With Forbid, even a Job that runs keeps the later runs from starting.
-            if pod.metadata.controller and is_lasting and (pod.pending or skips_runs):
+            if pod.metadata.controller and is_permanent and (pod.pending or skips_runs):
                 stuck_jobs.add(pod.metadata.controller.name)
         # Without Forbid, a single waiting Job is no pile yet.
         min_jobs = 1 if skips_runs else 2

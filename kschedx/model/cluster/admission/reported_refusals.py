@@ -120,10 +120,10 @@ def refusal_still_applies(
         return not named_object_exists(
             KINDS_BY_REFUSAL_CODE[refusal.code], refusal.name, namespace, snapshot
         )
-    if refusal.code not in _LASTING_CHECKS:
+    if refusal.code not in _PERMANENT_CHECKS:
         return True
     try:
-        return _LASTING_CHECKS[refusal.code](report, namespace, snapshot)
+        return _PERMANENT_CHECKS[refusal.code](report, namespace, snapshot)
     except QuantityError:  # the message has something else in the place of an amount
         return None
 
@@ -268,7 +268,7 @@ def _quota_still_refuses(
     return False
 
 
-_LASTING_CHECKS: Final[Mapping[str, Callable[[ReportedMessage, str, Snapshot], bool | None]]] = {
+_PERMANENT_CHECKS: Final[Mapping[str, Callable[[ReportedMessage, str, Snapshot], bool | None]]] = {
     WEBHOOK_FAILS: _webhook_still_fails,
     "pod-security-violated": _pod_security_still_refuses,
     "limit-range-violated": _limit_range_still_refuses,

@@ -99,9 +99,9 @@ class TemplateFieldChange(Struct, frozen=True):
         return _field_name(self.path)
 
     @property
-    def steps(self) -> Path:
-        """The path split into its steps, such as ("containers", "[web]", "image")."""
-        # The key of a label may have dots, so it is cut off first and stays one step.
+    def segments(self) -> Path:
+        """The path split into its segments, such as ("containers", "[web]", "image")."""
+        # The key of a label may have dots, so it is cut off first and stays one segment.
         head, *label_key = re.split(
             r"(?<=nodeSelector)\.|(?<=matchLabels)\.", self.path, maxsplit=1
         )

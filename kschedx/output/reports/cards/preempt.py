@@ -39,7 +39,7 @@ def _referring_to_table(fix: Fix, report: PreemptReport) -> Fix:
     if not (repeated and isinstance(fix.edits[0], RaisePriority) and repeated <= set(fix.notes)):
         return fix
     pods = inflect(len(report.victim_table.pods), "pod", "pods")
-    reference = Row(Label.HARM, f"evicts the {pods} in the table above", is_replayed=True)
+    reference = Row(Label.HARM, f"evicts the {pods} in the table above", is_computed=True)
     rows = (reference if row in repeated else row for row in fix.notes)
     return replace(fix, notes=tuple(dict.fromkeys(rows)))
 
@@ -48,7 +48,7 @@ def _kueue_victim_rows(report: PreemptReport) -> Iterator[Row]:
     """Yield a row with all workloads that Kueue evicts, if they are too many for the verdict."""
     names = [name for _, name, _ in report.evicted_workloads]
     if len(names) > MAX_NAMES_LISTED:
-        yield Row(Label.PREEMPTION, f"evicts {join_all(names)}", is_replayed=True)
+        yield Row(Label.PREEMPTION, f"evicts {join_all(names)}", is_computed=True)
 
 
 def _tone(report: PreemptReport) -> Tone:

@@ -79,8 +79,7 @@ def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
         table = report.assessment.table(report.effects)
     else:
         table = effect_table(harmed_effects(report.effects))
-    # `ends_well` means that the verdict would be OK if all that was not checked is harmless.
-    only_doubtful_count = sum(rollout.ends_well for rollout in report.rollouts)
+    only_doubtful_count = sum(rollout.is_ok_but_for_doubts for rollout in report.rollouts)
     outlook_sentences = (
         *report.story,
         *_describe_added_node(report),

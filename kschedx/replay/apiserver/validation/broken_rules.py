@@ -22,7 +22,7 @@ from kschedx.replay.apiserver.validation.rules import (
     Choice,
     Required,
     RuleViolation,
-    Steps,
+    Segments,
     TextRule,
     ValidationRule,
 )
@@ -69,24 +69,24 @@ def _as_validated(document: Value) -> Value:
 
 
 def _violations_in(
-    value: Any, schema: Schema, steps: Steps, minor: int
+    value: Any, schema: Schema, segments: Segments, minor: int
 ) -> Iterator[tuple[ValidationRule, RuleViolation]]:
-    """Yield the violations in a value and all its parts. `steps` is the path to the value."""
+    """Yield the violations in a value and all its parts. `segments` is the path to the value."""
     if schema.is_list:
         for index, item in enumerate(value):
             # The server decodes a null in a list as an empty item.
             decoded = {} if item is None else item
-            yield from _violations_in(decoded, schema.item, (*steps, index), minor)
+            yield from _violations_in(decoded, schema.item, (*segments, index), minor)
     elif schema.fields:
         for rule in _rules_for_type(schema.type, minor):
             for violation in rule.problems(value):
                 why = violation.why
                 if not rule.holds_always:
                     why += f" in Kubernetes 1.{minor}"
-                yield rule, replace(violation, steps=(*steps, *violation.steps), why=why)
+                yield rule, replace(violation, segments=(*segments, *violation.segments), why=why)
         for key, child in value.items():
             if child is not None and (schema.type, key) not in NOT_VALIDATED:
-                yield from _violations_in(child, schema.of(key), (*steps, key), minor)
+                yield from _violations_in(child, schema.of(key), (*segments, key), minor)
 
 
 @cache

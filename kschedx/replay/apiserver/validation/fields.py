@@ -19,7 +19,7 @@ from kschedx.model.api.quantity import bare_suffix_as_zero, is_quantity
 from kschedx.model.api.schema import ANY, Schema, Value, is_base64, schema_of
 from kschedx.model.api.validation import format_path
 from kschedx.model.snapshot.admission.field_sets import merge_key_values
-from kschedx.replay.apiserver.validation.rules import RuleViolation, Steps
+from kschedx.replay.apiserver.validation.rules import RuleViolation, Segments
 
 _METADATA: Final = schema_of("v1", "Pod").of("metadata")
 _ACCEPTED_TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
@@ -46,7 +46,7 @@ _MAX_DISTANCE: Final = 3
 class _Place(NamedTuple):
     """A place in a manifest to which a misplaced field may belong."""
 
-    steps: Steps
+    segments: Segments
     value: Any
     """The value at this path; None if the manifest does not have it."""
     schema: Schema
@@ -71,11 +71,11 @@ class SchemaCheck:
         """The object without its unknown fields, and with None for values of a wrong type."""
 
     def _checked_members(
-        self, value: Value, schema: Schema, steps: Steps
+        self, value: Value, schema: Schema, segments: Segments
     ) -> Iterator[tuple[str, Any]]:
         """Yield the known keys of a mapping with their pruned values, and record the problems."""
         for key, member in value.items():
-            path = *steps, str(key)
+            path = *segments, str(key)
             if schema is ANY:  # no schema is known, as for a custom kind
                 yield key, self._check(member, _METADATA if key == "metadata" else ANY, path)
             elif schema.is_map or key in schema.fields:
@@ -83,7 +83,7 @@ class SchemaCheck:
             else:
                 self.unknown.append(self._unknown_field(path, member, schema))
 
-    def _unknown_field(self, path: Steps, value: Any, schema: Schema) -> RuleViolation:
+    def _unknown_field(self, path: Segments, value: Any, schema: Schema) -> RuleViolation:
         """Describe the unknown field at `path`. `schema` is that of the mapping which has it."""
         key = str(path[-1])
         why = "is an unknown field"
@@ -93,7 +93,7 @@ class SchemaCheck:
                 path,
                 f"{why}, and probably belongs in {format_path(place)}",
                 key,
-                intended_steps=(*place, key),
+                intended_segments=(*place, key),
             )
         parent_key = str(path[-2]) if len(path) > 1 else ""
         name = likely_intended_name(key, schema.fields) or _synonym_of(key, parent_key, schema)
@@ -102,33 +102,36 @@ class SchemaCheck:
                 path,
                 f"{why}, and {name} was probably meant",
                 key,
-                intended_steps=(*path[:-1], name),
+                intended_segments=(*path[:-1], name),
             )
         return RuleViolation(path, why, key)
 
-    def _check(self, value: Any, schema: Schema, steps: Steps) -> Any:
-        """Record the problems in the value at the path `steps`, and return the pruned value."""
+    def _check(self, value: Any, schema: Schema, segments: Segments) -> Any:
+        """Record the problems in the value at the path `segments`, and return the pruned value."""
         if value is None or schema.type == ANY.type:
             return value
         if schema.type == "quantity":
             value = bare_suffix_as_zero(value)
         if why := _describe_wrong_type(value, schema):
-            # If `intended_steps` is the value's own path, only the value's quotes are wrong.
-            meant = steps if why.endswith(" quotes") else ()
-            self.wrong_types.append(RuleViolation(steps, why, value, intended_steps=meant))
+            # If `intended_segments` is the value's own path, only the value's quotes are wrong.
+            meant = segments if why.endswith(" quotes") else ()
+            self.wrong_types.append(RuleViolation(segments, why, value, intended_segments=meant))
             # A string that is not base64 is still a string, so the later checks can handle it.
             return value if schema.type == "byte" and isinstance(value, str) else None
         if schema.is_list:
-            self.repeated += _repeated_items(value, schema, steps)
+            self.repeated += _repeated_items(value, schema, segments)
             return [
-                self._check(item, schema.item, (*steps, index)) for index, item in enumerate(value)
+                self._check(item, schema.item, (*segments, index))
+                for index, item in enumerate(value)
             ]
         if isinstance(value, dict):
-            return dict(self._checked_members(value, schema, steps))
+            return dict(self._checked_members(value, schema, segments))
         return value
 
 
-def _repeated_items(items: list[Any], schema: Schema, steps: Steps) -> Iterator[RuleViolation]:
+def _repeated_items(
+    items: list[Any], schema: Schema, segments: Segments
+) -> Iterator[RuleViolation]:
     """Yield a violation for each item of a merged list that has the same key as a later item.
 
     They come in reverse order, so that removing one item does not change the index of the next.
@@ -147,7 +150,7 @@ def _repeated_items(items: list[Any], schema: Schema, steps: Steps) -> Iterator[
         why = f"has the same {key_names} as item {last_index}, which a server-side apply refuses"
         # Of two variables with one name, a container gets the later one.
         is_superfluous = schema.item.type == "EnvVar" or items[index] == items[last_index]
-        yield RuleViolation((*steps, index), why, is_superfluous=is_superfluous)
+        yield RuleViolation((*segments, index), why, is_superfluous=is_superfluous)
 
 
 def with_other_quotes(value: Any) -> Any:
@@ -223,8 +226,8 @@ def _is_needlessly_quoted(value: Any, accepted: tuple[type, ...]) -> bool:
 
 
 def _find_intended_place(
-    document: Any, schema: Schema, path: Steps, fits: Callable[[Schema], bool]
-) -> Steps:
+    document: Any, schema: Schema, path: Segments, fits: Callable[[Schema], bool]
+) -> Segments:
     """Return the path of the mapping in which the unknown field at `path` probably belongs.
 
     This is the nearest mapping that can have such a field, does not have it yet, and accepts its
@@ -237,8 +240,8 @@ def _find_intended_place(
     namesakes: list[_Place] = []
     for ancestor in ancestors:
         for child in _child_places(ancestor, may_add=True):
-            has_same_name = child.steps[-1:] == parent.steps[-1:]
-            if has_same_name and child.steps[-1] != 0:  # 0 is the index of an item, not a name
+            has_same_name = child.segments[-1:] == parent.segments[-1:]
+            if has_same_name and child.segments[-1] != 0:  # 0 is the index of an item, not a name
                 namesakes.append(child)
 
     descendants = [parent]
@@ -253,17 +256,17 @@ def _find_intended_place(
             candidates += namesakes
         matches = [place for place in candidates if _has_room_for(key, place, fits)]
         if matches:
-            return matches[0].steps if len(matches) == 1 else ()
+            return matches[0].segments if len(matches) == 1 else ()
     return ()
 
 
-def _mappings_on_path(document: Any, schema: Schema, path: Steps) -> list[_Place]:
+def _mappings_on_path(document: Any, schema: Schema, path: Segments) -> list[_Place]:
     """Return the mappings from the document's root down to the one at `path`, skipping lists."""
     place = _Place((), document, schema)
     places = [place]
-    for step in path:
-        child_schema = place.schema.item if place.schema.is_list else place.schema.of(str(step))
-        place = _Place((*place.steps, step), place.value[step], child_schema)
+    for segment in path:
+        child_schema = place.schema.item if place.schema.is_list else place.schema.of(str(segment))
+        place = _Place((*place.segments, segment), place.value[segment], child_schema)
         places.append(place)
     return [place for place in places if not place.schema.is_list]
 
@@ -287,6 +290,6 @@ def _child_places(place: _Place, *, may_add: bool) -> Iterator[_Place]:
         child_schema = place.schema.of(key)
         if child_schema.is_list:
             if isinstance(child, list) and len(child) == 1 and isinstance(child[0], dict):
-                yield _Place((*place.steps, key, 0), child[0], child_schema.item)
+                yield _Place((*place.segments, key, 0), child[0], child_schema.item)
         elif isinstance(child, dict) or (may_add and child is None):
-            yield _Place((*place.steps, key), child, child_schema)
+            yield _Place((*place.segments, key), child, child_schema)

@@ -48,12 +48,12 @@ class GitOpsRules(Record):
     def problems(self, document: Value) -> Iterator[RuleViolation]:
         """Yield the violations in an object whose values have the right types, or are None."""
         places = (place for path in self.paths for place in values_at(document, path))
-        for steps, part in places:
+        for segments, part in places:
             if not isinstance(part, dict):
                 continue
             for rule in self.rules:
                 for violation in rule.problems(part):
-                    yield replace(violation, steps=(*steps, *violation.steps))
+                    yield replace(violation, segments=(*segments, *violation.segments))
 
 
 class Present(ValidationRule):
@@ -65,9 +65,9 @@ class Present(ValidationRule):
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for name in self.names.split():
-            for steps, field_value in values_at(value, f"{self.path}.{name}".lstrip(".")):
+            for segments, field_value in values_at(value, f"{self.path}.{name}".lstrip(".")):
                 if field_value is None:
-                    yield RuleViolation(steps, "is required", is_absence=True)
+                    yield RuleViolation(segments, "is required", is_absence=True)
 
 
 def _format(description: str, pattern: str) -> StringFormat:
@@ -144,17 +144,19 @@ def _has_path_in_repository(source: Value) -> Iterator[RuleViolation]:
 def _has_known_refs(spec: Value) -> Iterator[RuleViolation]:
     """Require that a file of values such as $values/a.yaml names a source that is no chart."""
     by_ref = {source.get("ref"): source for source in list_or_empty(spec.get("sources")) if source}
-    for steps, file in values_at(spec, "sources.*.helm.valueFiles.*"):
-        source = spec["sources"][steps[1]]
+    for segments, file in values_at(spec, "sources.*.helm.valueFiles.*"):
+        source = spec["sources"][segments[1]]
         if not (file and file.startswith("$") and (source.get("path") or source.get("chart"))):
             continue
         ref = file.partition("/")[0]
         named = by_ref.get(ref[1:])
         if named is None:
             why = "begins with $, but no source has that ref"
-            yield RuleViolation(steps, why, (ref, *by_ref))
+            yield RuleViolation(segments, why, (ref, *by_ref))
         elif named.get("chart"):
-            yield RuleViolation(steps, "refers to a source with a chart, which cannot be read", ref)
+            yield RuleViolation(
+                segments, "refers to a source with a chart, which cannot be read", ref
+            )
 
 
 _GENERATOR_KINDS: Final = """list clusters git scmProvider clusterDecisionResource pullRequest
@@ -180,7 +182,7 @@ class _ForSingleSource(ValidationRule):
         if source is None or value.get("sources") or value.get("sourceHydrator"):
             return
         for violation in self.rule.problems(source):
-            yield replace(violation, steps=("source", *violation.steps))
+            yield replace(violation, segments=("source", *violation.segments))
 
 
 class _AnyOf(ValidationRule):

@@ -49,12 +49,12 @@ def faults_in(document: Value) -> list[GitOpsFault]:
     if kind == "ApplicationSet":
         faults += _faults_of_template(checked.pruned)
     # A value of a wrong type was pruned, which must not make it count as missing too.
-    with_wrong_type = {wrong.steps[:-1] for wrong in checked.wrong_types}
+    with_wrong_type = {wrong.segments[:-1] for wrong in checked.wrong_types}
     faults = [
         fault
         for fault in faults
         if not fault.violation.is_absence
-        or with_wrong_type.isdisjoint((fault.violation.steps, fault.violation.steps[:-1]))
+        or with_wrong_type.isdisjoint((fault.violation.segments, fault.violation.segments[:-1]))
     ]
     # A key such as $patch is an instruction for kustomize.
     unknown = (field for field in checked.unknown if not field.subject.startswith("$"))
@@ -103,17 +103,17 @@ def _faults_of_template(application_set: Value) -> Iterator[GitOpsFault]:
         return
     template = value_at(application_set, "spec.template") or {}
     for fault in _broken_rules("Application", template):
-        steps = fault.violation.steps
+        segments = fault.violation.segments
         # Of two fields that exclude each other, a parameter may leave one empty.
-        siblings = value_at(template, ".".join(str(step) for step in steps[:2]))
+        siblings = value_at(template, ".".join(str(segment) for segment in segments[:2]))
         may_be_empty = fault.violation.why.startswith("is not allowed") and is_placeholder(siblings)
         if fault.consequence is Consequence.NOT_DEPLOYED and not may_be_empty:
             yield _in_template(fault)
 
 
 def _in_template(fault: GitOpsFault) -> GitOpsFault:
-    steps = ("spec", "template", *fault.violation.steps)
-    return fault._replace(violation=replace(fault.violation, steps=steps))
+    segments = ("spec", "template", *fault.violation.segments)
+    return fault._replace(violation=replace(fault.violation, segments=segments))
 
 
 def _certain_and_distinct(faults: Iterable[GitOpsFault]) -> list[GitOpsFault]:
@@ -126,5 +126,5 @@ def _certain_and_distinct(faults: Iterable[GitOpsFault]) -> list[GitOpsFault]:
             is_placeholder(subject) or UNKNOWN_VALUE in str(subject)
         )
         if not is_open:
-            by_field.setdefault(fault.violation.steps, fault)
+            by_field.setdefault(fault.violation.segments, fault)
     return list(by_field.values())

@@ -158,10 +158,12 @@ def _is_default_pull_policy(change: FieldChange, specs: list[Value]) -> bool:
     """
     if change.path[-1] != "imagePullPolicy":
         return False
-    _, list_name, item_step, field = change.path  # such as spec, containers, [app], imagePullPolicy
+    _, list_name, item_segment, field = (
+        change.path
+    )  # such as spec, containers, [app], imagePullPolicy
     for spec in specs:
         for container in spec[list_name]:
-            if f"[{container['name']}]" == item_step and container.get(field):
+            if f"[{container['name']}]" == item_segment and container.get(field):
                 return False
     return True
 

@@ -20,7 +20,7 @@ from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.apiserver.proposal import Proposal
-from kschedx.replay.apiserver.validation.rules import Steps, values_at
+from kschedx.replay.apiserver.validation.rules import Segments, values_at
 
 _MATCH: Final = "matchLabelKeys"
 _MISMATCH: Final = "mismatchLabelKeys"
@@ -64,15 +64,15 @@ def _invalid_keys_in_object(document: Value, release: Release) -> Iterator[Inval
     for path, is_merged in _validated_terms(release):
         # The server merges only when it creates a pod, so it accepts the workload itself.
         fault = ValidationFault.OF_PODS if is_merged and is_template else ValidationFault.VALUE
-        for steps, term in values_at(document, f"{prefix}spec.{path}"):
+        for segments, term in values_at(document, f"{prefix}spec.{path}"):
             if not term:
                 continue
-            yield from _invalid_keys_in_term(term, steps)
+            yield from _invalid_keys_in_term(term, segments)
             for index, key in enumerate(term.get(_MATCH) or ()):
                 # Where the server merges, it refuses a key only once the selector has it twice.
                 # That needs a label with this key on the pod.
                 if key in _selected_keys(term) and (key in pod_labels or not is_merged):
-                    yield _invalid((*steps, _MATCH, index), "is also in labelSelector", fault)
+                    yield _invalid((*segments, _MATCH, index), "is also in labelSelector", fault)
 
 
 def _validated_terms(release: Release) -> Iterator[tuple[str, bool]]:
@@ -88,14 +88,14 @@ def _validated_terms(release: Release) -> Iterator[tuple[str, bool]]:
         yield from ((path, True) for path in _AFFINITY_TERMS)
 
 
-def _invalid_keys_in_term(term: Value, steps: Steps) -> Iterator[InvalidField]:
+def _invalid_keys_in_term(term: Value, segments: Segments) -> Iterator[InvalidField]:
     """Yield the refusals of keys without a labelSelector, and of keys that are in both lists."""
     for name in (_MATCH, _MISMATCH):
         if term.get(name) and term.get("labelSelector") is None:
-            yield _invalid((*steps, name), "is not allowed unless labelSelector is set")
+            yield _invalid((*segments, name), "is not allowed unless labelSelector is set")
     for index, key in enumerate(term.get(_MATCH) or ()):
         if key in (term.get(_MISMATCH) or ()):
-            yield _invalid((*steps, _MATCH, index), f"is also in {_MISMATCH}")
+            yield _invalid((*segments, _MATCH, index), f"is also in {_MISMATCH}")
 
 
 def _selected_keys(term: Value) -> list[str]:
@@ -105,6 +105,6 @@ def _selected_keys(term: Value) -> list[str]:
 
 
 def _invalid(
-    steps: Steps, why: str, fault: ValidationFault = ValidationFault.VALUE
+    segments: Segments, why: str, fault: ValidationFault = ValidationFault.VALUE
 ) -> InvalidField:
-    return InvalidField(format_path(steps), why, path=steps, fault=fault)
+    return InvalidField(format_path(segments), why, path=segments, fault=fault)

@@ -47,7 +47,7 @@ from kschedx.replay.apiserver.validation.immutable_workloads import (
     immutable_in_workload,
 )
 from kschedx.replay.apiserver.validation.label_keys import invalid_label_keys
-from kschedx.replay.apiserver.validation.rules import RuleViolation, Steps
+from kschedx.replay.apiserver.validation.rules import RuleViolation, Segments
 from kschedx.replay.apiserver.validation.services import (
     needs_dual_stack,
     over_service_quota,
@@ -77,11 +77,11 @@ def as_invalid(
 ) -> InvalidField:
     """Convert the violation of a rule to a refusal."""
     return InvalidField(
-        format_path(problem.steps),
+        format_path(problem.segments),
         problem.why,
-        path=problem.steps,
+        path=problem.segments,
         fault=fault,
-        meant=problem.intended_steps,
+        meant=problem.intended_segments,
         is_superfluous=problem.is_superfluous,
     )
 
@@ -122,8 +122,10 @@ def problems_of(
     # Add the violations from the tables, unless the field or one around it is reported already.
     reported_fields = {problem.field for problem in problems}
     for violation in _rule_violations(proposal, release):
-        steps = violation.steps
-        enclosing_fields = (format_path(steps[:length]) for length in range(2, len(steps) + 1))
+        segments = violation.segments
+        enclosing_fields = (
+            format_path(segments[:length]) for length in range(2, len(segments) + 1)
+        )
         if reported_fields.isdisjoint(enclosing_fields):
             problems.append(as_invalid(violation))
 
@@ -228,9 +230,11 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
     )
     document = proposal.after if checks_merged else proposal.manifest or {}
     violations = _violations_in(document, release)
-    old_violations: set[tuple[Steps, str]] = set()
+    old_violations: set[tuple[Segments, str]] = set()
     if violations and checks_merged and proposal.before:
-        old_violations = {(old.steps, old.why) for old in _violations_in(proposal.before, release)}
+        old_violations = {
+            (old.segments, old.why) for old in _violations_in(proposal.before, release)
+        }
 
     reported_paths = set()
     for violation in violations:
@@ -238,9 +242,9 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
             continue
         if proposal.may_replace_variables and is_placeholder(violation.subject):
             continue
-        is_new = (violation.steps, violation.why) not in old_violations
-        if is_new and violation.steps not in reported_paths:
-            reported_paths.add(violation.steps)
+        is_new = (violation.segments, violation.why) not in old_violations
+        if is_new and violation.segments not in reported_paths:
+            reported_paths.add(violation.segments)
             yield violation
 
 
@@ -259,8 +263,10 @@ def _violations_in(document: Value, release: Release) -> list[RuleViolation]:
     violations = violations_in_release(release.minor)
     if release.is_assumed and violations:
         for minor in (OLDEST_MINOR, NEWEST_MINOR):
-            refused_paths = {violation.steps for violation in violations_in_release(minor)}
-            violations = [violation for violation in violations if violation.steps in refused_paths]
+            refused_paths = {violation.segments for violation in violations_in_release(minor)}
+            violations = [
+                violation for violation in violations if violation.segments in refused_paths
+            ]
     return violations
 
 

@@ -17,7 +17,7 @@ from kschedx.model.api.pod import DELETION_COST_ANNOTATION, MIRROR_POD_ANNOTATIO
 from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.replay.apiserver.validation.rules import RuleViolation, Steps
+from kschedx.replay.apiserver.validation.rules import RuleViolation, Segments
 
 _DEFAULT_GRACE_SECONDS: Final = 30
 _MAX_DATA_BYTES: Final = 1 << 20
@@ -38,7 +38,7 @@ def _items(value: Any, path: str) -> Iterator[tuple[int, Value]]:
     return ((index, item) for index, item in enumerate(items) if item is not None)
 
 
-def _containers(pod_spec: Any) -> Iterator[tuple[Steps, Value]]:
+def _containers(pod_spec: Any) -> Iterator[tuple[Segments, Value]]:
     """Yield the containers and init containers of a pod spec, each with its path."""
     for list_name in ("containers", "initContainers"):
         for index, container in _items(pod_spec, list_name):
@@ -48,9 +48,11 @@ def _containers(pod_spec: Any) -> Iterator[tuple[Steps, Value]]:
 def check_container_names(pod_spec: Value) -> Iterator[RuleViolation]:
     """Check that the names of a pod's containers and init containers are unique."""
     seen = set()
-    for steps, container in _containers(pod_spec):
+    for segments, container in _containers(pod_spec):
         if (name := container.get("name")) and name in seen:
-            yield RuleViolation((*steps, "name"), "is not unique: another container has that name")
+            yield RuleViolation(
+                (*segments, "name"), "is not unique: another container has that name"
+            )
         seen.add(name)
 
 
@@ -79,7 +81,7 @@ def check_template_mounts(spec: Value) -> Iterator[RuleViolation]:
 
 
 def _mounts_without_volume(
-    pod_spec: Any, spec_path: Steps, claim_names: list[Any]
+    pod_spec: Any, spec_path: Segments, claim_names: list[Any]
 ) -> Iterator[RuleViolation]:
     volume_names = [volume.get("name") for _, volume in _items(pod_spec, "volumes")]
     valid_names = [name for name in (*claim_names, *volume_names) if name]
@@ -159,11 +161,11 @@ def check_hook_sleeps(pod_spec: Value) -> Iterator[RuleViolation]:
     """Check that no lifecycle hook sleeps for longer than the pod's termination grace period."""
     grace = pod_spec.get("terminationGracePeriodSeconds")
     grace = _DEFAULT_GRACE_SECONDS if grace is None else grace
-    for steps, container in _containers(pod_spec):
+    for segments, container in _containers(pod_spec):
         for hook in ("postStart", "preStop"):
             if (value_at(container, f"lifecycle.{hook}.sleep.seconds") or 0) > max(grace, 1):
                 why = f"must be at most terminationGracePeriodSeconds, which is {grace}"
-                yield RuleViolation((*steps, "lifecycle", hook, "sleep", "seconds"), why)
+                yield RuleViolation((*segments, "lifecycle", hook, "sleep", "seconds"), why)
 
 
 def check_extended_resources(resources: Value) -> Iterator[RuleViolation]:

@@ -17,22 +17,22 @@ from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.custom_resources import split_path, value_at
 from kschedx.replay.apiserver.validation.formats import StringFormat
 
-Steps = tuple[str | int, ...]
+Segments = tuple[str | int, ...]
 """The path to a value, as keys and list indexes, such as ("ports", 0, "name")."""
 
 
 class RuleViolation(Record):
     """A field that breaks a rule."""
 
-    steps: Steps
+    segments: Segments
     why: str
     """The rest of a sentence that begins with the field, such as "must not be negative"."""
     subject: Any = None
     """The values that the rule has judged, to tell whether a variable like ${TAG} is at fault."""
     is_absence: bool = False
     """Whether a field is missing, which proves nothing if the object is only partly known."""
-    intended_steps: Steps = ()
-    """The path at which the value probably belongs; equal to `steps` if only quotes are wrong."""
+    intended_segments: Segments = ()
+    """The path at which the value probably belongs; `segments` if only quotes are wrong."""
     is_superfluous: bool = False
     """Whether the object means the same without the value."""
 
@@ -99,8 +99,8 @@ def _join_with_or(words: Any) -> str:
     return f"{', '.join(first)} or {last}" if first else str(last)
 
 
-def values_at(value: Any, path: str) -> Iterator[tuple[Steps, Any]]:
-    """Yield the values at a path such as "ports.*.name", each with its exact steps.
+def values_at(value: Any, path: str) -> Iterator[tuple[Segments, Any]]:
+    """Yield the values at a path such as "ports.*.name", each with its exact segments.
 
     "*" stands for every item of a list or value of a map. If the last field of the path is absent,
     its value is None. If an earlier one is absent, nothing is yielded.
@@ -108,18 +108,20 @@ def values_at(value: Any, path: str) -> Iterator[tuple[Steps, Any]]:
     return _walk_path(value, split_path(path), ())
 
 
-def _walk_path(value: Any, keys: tuple[str, ...], steps: Steps) -> Iterator[tuple[Steps, Any]]:
-    """Follow the remaining `keys` from `value`, which was reached by `steps`."""
+def _walk_path(
+    value: Any, keys: tuple[str, ...], segments: Segments
+) -> Iterator[tuple[Segments, Any]]:
+    """Follow the remaining `keys` from `value`, which was reached by `segments`."""
     if not keys:
-        yield steps, value
+        yield segments, value
     elif keys[0] != "*" and isinstance(value, dict):
-        yield from _walk_path(value.get(keys[0]), keys[1:], (*steps, keys[0]))
+        yield from _walk_path(value.get(keys[0]), keys[1:], (*segments, keys[0]))
     elif keys[0] == "*" and isinstance(value, dict | list):
         children: Iterable[tuple[Any, Any]] = (
             value.items() if isinstance(value, dict) else enumerate(value)
         )
-        for step, child in children:
-            yield from _walk_path(child, keys[1:], (*steps, step))
+        for segment, child in children:
+            yield from _walk_path(child, keys[1:], (*segments, segment))
 
 
 class TextRule(ValidationRule):
@@ -131,13 +133,13 @@ class TextRule(ValidationRule):
     """False if the field is a pointer in Go, so that the server can tell "" from no value."""
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, text in values_at(value, self.path):
-            is_stated = isinstance(text, str) and (text or isinstance(steps[-1], int))
+        for segments, text in values_at(value, self.path):
+            is_stated = isinstance(text, str) and (text or isinstance(segments[-1], int))
             if text == "" and not self.may_be_empty:
-                yield RuleViolation(steps, "must not be empty", is_superfluous=True)
+                yield RuleViolation(segments, "must not be empty", is_superfluous=True)
             elif is_stated and not self.format.accepts(text):
                 yield RuleViolation(
-                    steps, f"must be {self.format.description}{self._condition}", text
+                    segments, f"must be {self.format.description}{self._condition}", text
                 )
 
 
@@ -148,10 +150,10 @@ class Keys(ValidationRule):
     format: StringFormat
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, _ in values_at(value, f"{self.path}.*"):
-            if not self.format.accepts(key := str(steps[-1])):
+        for segments, _ in values_at(value, f"{self.path}.*"):
+            if not self.format.accepts(key := str(segments[-1])):
                 yield RuleViolation(
-                    steps, f"has an invalid key, which must be {self.format.description}", key
+                    segments, f"has an invalid key, which must be {self.format.description}", key
                 )
 
 
@@ -162,10 +164,10 @@ class Choice(ValidationRule):
     words: tuple[str, ...]
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, text in values_at(value, self.path):
+        for segments, text in values_at(value, self.path):
             if text is not None and text not in self.words:
                 allowed = _join_with_or(filter(None, self.words))
-                yield RuleViolation(steps, f"must be {allowed}{self._condition}", text)
+                yield RuleViolation(segments, f"must be {allowed}{self._condition}", text)
 
 
 class Between(ValidationRule):
@@ -176,11 +178,11 @@ class Between(ValidationRule):
     highest: int | None = None
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, number in values_at(value, self.path):
+        for segments, number in values_at(value, self.path):
             if not isinstance(number, int | float):
                 continue
             if number < self.lowest or (self.highest is not None and number > self.highest):
-                yield RuleViolation(steps, f"must {self._limits}{self._condition}")
+                yield RuleViolation(segments, f"must {self._limits}{self._condition}")
 
     @property
     def _limits(self) -> str:
@@ -199,10 +201,10 @@ class Amount(ValidationRule):
     allows_zero: bool = True
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, amount in values_at(value, self.path):
+        for segments, amount in values_at(value, self.path):
             if amount is not None and to_nano(amount) < (0 if self.allows_zero else 1):
                 yield RuleViolation(
-                    steps, "must not be negative" if self.allows_zero else "must be positive"
+                    segments, "must not be negative" if self.allows_zero else "must be positive"
                 )
 
 
@@ -213,10 +215,10 @@ class Length(ValidationRule):
     maximum: int
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, sequence in values_at(value, self.path):
+        for segments, sequence in values_at(value, self.path):
             if sequence and len(sequence) > self.maximum:
                 noun = "characters" if isinstance(sequence, str) else "items"
-                yield RuleViolation(steps, f"must have at most {self.maximum} {noun}", sequence)
+                yield RuleViolation(segments, f"must have at most {self.maximum} {noun}", sequence)
 
 
 class Required(ValidationRule):
@@ -225,10 +227,10 @@ class Required(ValidationRule):
     path: str
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, field_value in values_at(value, self.path):
+        for segments, field_value in values_at(value, self.path):
             if not is_set(field_value):
                 yield RuleViolation(
-                    steps, f"is required{self._condition}", is_absence=field_value is None
+                    segments, f"is required{self._condition}", is_absence=field_value is None
                 )
 
 
@@ -238,9 +240,9 @@ class Forbidden(ValidationRule):
     path: str
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, field_value in values_at(value, self.path):
+        for segments, field_value in values_at(value, self.path):
             if is_set(field_value) and field_value is not False:
-                yield RuleViolation(steps, f"is not allowed{self._condition or ' here'}")
+                yield RuleViolation(segments, f"is not allowed{self._condition or ' here'}")
 
 
 class OneOf(ValidationRule):
@@ -271,11 +273,11 @@ class Unique(ValidationRule):
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
         seen = []
         names = self.names.split()
-        for steps, item in values_at(value, f"{self.path}.*"):
+        for segments, item in values_at(value, f"{self.path}.*"):
             key = [value_at(item, name) for name in names]
             if any(key) and key in seen:
                 why = f"is not unique: an earlier item has the same {join_all(names)}"
-                yield RuleViolation((*steps, names[0]), why)
+                yield RuleViolation((*segments, names[0]), why)
             seen.append(key)
 
 

@@ -42,7 +42,7 @@ _MIN_REFUSALS: Final = 2
 _MAX_EVENT_AGE_SECONDS: Final = 600
 """The age after which a refusal is ignored.
 
-Karpenter retries a refused offering after 3 minutes, so a lasting shortage causes newer events.
+Karpenter retries a refused offering after 3 minutes, so a permanent shortage causes newer events.
 """
 _LAUNCHED: Final = "Launched"
 _AWAITING_RECONCILIATION: Final = "AwaitingReconciliation"

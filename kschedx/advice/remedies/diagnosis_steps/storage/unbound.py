@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.advice.edits.claims import CorrectSelector, LabelVolume, ProvideClaim
 from kschedx.advice.edits.corrections import CorrectStorageClass
-from kschedx.advice.edits.edit import Edits, Wording
+from kschedx.advice.edits.edit import Edits, FixScope
 from kschedx.advice.edits.ephemeral_volumes import where_claim_is_defined
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.storage_classes import CopyStorageClass, MarkDefaultClass
@@ -109,7 +109,7 @@ class ClassProposer(ClaimProposer):
         if evidence.planned or pod.key in evidence.snapshot.all(Pod):
             return
         for edit, *_ in self.edits(evidence):
-            action = capitalized(edit.describe(Wording(cluster, pod.namespace, pod)))
+            action = capitalized(edit.describe(FixScope(cluster, pod.namespace, pod)))
             command = edit.step(pod, cluster).command
             yield ManualStep(
                 action, (), command, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CORRECT_VALUE

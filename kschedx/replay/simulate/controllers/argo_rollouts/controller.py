@@ -196,18 +196,20 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         """
         item = self.item
         world = self.world
-        sizes = []
+        replica_sets = []
         for replica_set in replica_sets_by_age(world, self.owner):
             active = world.store.active_pods_of(Owner.of(replica_set))
             available = sum(live.available(item.min_ready_seconds, world.now) for live in active)
-            sizes.append(
+            replica_sets.append(
                 ReplicaSetCounts(
                     _hash_of(replica_set), replica_set.replicas, available, len(active)
                 )
             )
         new_hash = self._hash_for(item.template)
-        new = next((size for size in sizes if size.hash == new_hash), None)
-        return None if new is None else ObservedRollout(item, self.state, tuple(sizes), new)
+        new = next(
+            (replica_set for replica_set in replica_sets if replica_set.hash == new_hash), None
+        )
+        return None if new is None else ObservedRollout(item, self.state, tuple(replica_sets), new)
 
     # Syncing
 
@@ -369,11 +371,13 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         is_blue_green = item.spec.strategy.blue_green is not None
         # In blue-green, only the pods behind the active Service count as available.
         serving = [
-            size for size in observed.sets if not is_blue_green or size.hash == state.active_service
+            replica_set
+            for replica_set in observed.sets
+            if not is_blue_green or replica_set.hash == state.active_service
         ]
-        available = sum(size.available for size in serving)
+        available = sum(replica_set.available for replica_set in serving)
         new_pods = observed.new.existing
-        old_pods = sum(size.existing for size in observed.sets) - new_pods
+        old_pods = sum(replica_set.existing for replica_set in observed.sets) - new_pods
         last_new_pods, last_old_pods, last_available = self._last_counts
         self._last_counts = new_pods, old_pods, available
 
@@ -389,7 +393,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self.timed_out = False
             if is_paused or is_healthy:
                 return  # no deadline runs, so no sync has to be planned for one
-        if any(size.hash in self._deadlines for size in observed.older):
+        if any(replica_set.hash in self._deadlines for replica_set in observed.older):
             return  # no timeout while an old ReplicaSet waits for its scale-down
         deadline = self._progress_at + self._deadline_seconds
         self.timed_out = now > deadline
@@ -411,8 +415,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self._pods_to_restart = frozenset(
                 live.uid or live.key for live in self._pods if live.created < cutoff
             )
-        wanted = max(item.replicas, sum(size.replicas for size in observed.sets))
-        available = sum(size.available for size in observed.sets)
+        wanted = max(item.replicas, sum(replica_set.replicas for replica_set in observed.sets))
+        available = sum(replica_set.available for replica_set in observed.sets)
         # One pod at a time is restarted even if maxUnavailable is 0.
         may_evict = available - wanted + max(item.limits.max_unavailable, 1)
         for live in self._not_restarted(self._pods):
@@ -465,7 +469,9 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         if self.item.paused:
             return "the Rollout is paused"
         # If pods are missing, the update waits for them, and not for a setting.
-        if observed is None or any(size.available < size.replicas for size in observed.sets):
+        if observed is None or any(
+            replica_set.available < replica_set.replicas for replica_set in observed.sets
+        ):
             return ""
         if self.state.abort:
             return "its update has been aborted"
@@ -485,7 +491,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             number=self.state.step + 1 if observed.step is not None else None,
             steps=len(self.item.canary.steps),
             new_pods=observed.new.replicas,
-            old_pods=sum(size.replicas for size in observed.sets) - observed.new.replicas,
+            old_pods=sum(replica_set.replicas for replica_set in observed.sets)
+            - observed.new.replicas,
             peak_pods=peak_pods(start),
         )
 

@@ -62,17 +62,21 @@ def is_step_reached(observed: ObservedRollout, weights: TrafficWeights | None) -
     if stable is None or not stable_count == stable.replicas == stable.existing:
         return False
     # Without a router, the available pods of older ReplicaSets would still take traffic.
-    return canary.has_traffic_routing or not any(size.available for size in observed.older)
+    return canary.has_traffic_routing or not any(
+        replica_set.available for replica_set in observed.older
+    )
 
 
-def has_enough_available(observed: ObservedRollout, size: ReplicaSetCounts, wanted: int) -> bool:
+def has_enough_available(
+    observed: ObservedRollout, replica_set: ReplicaSetCounts, wanted: int
+) -> bool:
     """Return whether a ReplicaSet has `wanted` pods available or meets replicaProgressThreshold."""
     threshold = observed.item.canary.replica_progress_threshold
     if threshold is None or threshold.value < 0:
-        return wanted == size.replicas == size.available
+        return wanted == replica_set.replicas == replica_set.available
     if threshold.type == "Percent":
-        return size.available * 100 >= threshold.value * wanted
-    return size.available >= threshold.value
+        return replica_set.available * 100 >= threshold.value * wanted
+    return replica_set.available >= threshold.value
 
 
 def last_weight(steps: Sequence[CanaryStep]) -> int:
@@ -201,9 +205,9 @@ def _basic_counts(observed: ObservedRollout) -> tuple[int, int]:
         min_available=item.replicas - strategy.max_unavailable,
         max_pods=item.replicas + strategy.max_surge,
     )
-    may_add = max(limits.max_pods - sum(size.replicas for size in observed.sets), 0)
+    may_add = max(limits.max_pods - sum(replica_set.replicas for replica_set in observed.sets), 0)
     # While older ReplicaSets have pods, those are removed first, and these two only grow.
-    older_have_pods = any(size.replicas for size in observed.older)
+    older_have_pods = any(replica_set.replicas for replica_set in observed.older)
 
     if stable is None or stable.hash == new.hash:
         # There is no separate stable ReplicaSet, so the new one gets all replicas.
@@ -230,7 +234,7 @@ def _basic_counts(observed: ObservedRollout) -> tuple[int, int]:
 
 
 def _shrink(
-    size: ReplicaSetCounts,
+    replica_set: ReplicaSetCounts,
     other: ReplicaSetCounts,
     target: int,
     other_count: int,
@@ -240,14 +244,14 @@ def _shrink(
 
     `other_count` is the size that is planned for `other`. The limits may change it.
     """
-    removable = size.replicas + min(other.available, other.replicas) - limits.min_available
-    count = max(target, size.replicas - max(removable, 0))
+    removable = replica_set.replicas + min(other.available, other.replicas) - limits.min_available
+    count = max(target, replica_set.replicas - max(removable, 0))
     if removable <= 0:
         return count, other_count
     # Any pods above maxSurge are taken from the other ReplicaSet.
     other_count -= max(count + other_count - limits.max_pods, 0)
     # But it keeps as many of its available pods as maxUnavailable requires.
-    available = min(size.available, count) + min(other.available, other_count)
+    available = min(replica_set.available, count) + min(other.available, other_count)
     shortfall = max(limits.min_available - available, 0)
     other_count += min(max(other.available - other_count, 0), shortfall)
     # What is then still above maxSurge is taken from the shrinking ReplicaSet.

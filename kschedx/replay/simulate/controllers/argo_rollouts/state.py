@@ -71,12 +71,19 @@ class ObservedRollout(Record):
     @property
     def stable(self) -> ReplicaSetCounts | None:
         """The stable ReplicaSet, which may also be the new one; None if there is none."""
-        return next((size for size in self.sets if size.hash == self.state.stable), None)
+        return next(
+            (replica_set for replica_set in self.sets if replica_set.hash == self.state.stable),
+            None,
+        )
 
     @property
     def older(self) -> list[ReplicaSetCounts]:
         """The ReplicaSets that are neither new nor stable, the oldest first."""
-        return [size for size in self.sets if size.hash not in (self.new.hash, self.state.stable)]
+        return [
+            replica_set
+            for replica_set in self.sets
+            if replica_set.hash not in (self.new.hash, self.state.stable)
+        ]
 
     @property
     def is_promoted(self) -> bool:

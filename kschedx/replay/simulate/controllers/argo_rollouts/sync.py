@@ -120,13 +120,13 @@ class Sync:
 
     # Both strategies
 
-    def _scale(self, size: ReplicaSetCounts, replicas: int) -> bool:
+    def _scale(self, replica_set: ReplicaSetCounts, replicas: int) -> bool:
         """Plan to scale a ReplicaSet to `replicas`, and return whether that is a change."""
-        if replicas == size.replicas:
+        if replicas == replica_set.replicas:
             return False
-        self.writes.append((size.hash, replicas))
+        self.writes.append((replica_set.hash, replicas))
         if replicas == 0 and not self._delays_abort:
-            self.deadlines.pop(size.hash, None)
+            self.deadlines.pop(replica_set.hash, None)
         return True
 
     @property
@@ -166,17 +166,17 @@ class Sync:
             self.deadlines[new.hash] = self.now + self.observed.abort_delay
         return False
 
-    def _gets_traffic(self, size: ReplicaSetCounts) -> bool:
+    def _gets_traffic(self, replica_set: ReplicaSetCounts) -> bool:
         """Whether a Service or the router points to this ReplicaSet."""
         before = self.observed.state
         hashes = [self.state.canary_service, self.state.active_service, before.active_service]
         if before.weights is not None:
             hashes.append(before.weights.canary.pod_template_hash)
             hashes.append(before.weights.stable.pod_template_hash)
-        return size.hash in hashes
+        return replica_set.hash in hashes
 
     def _size_with_delay(
-        self, size: ReplicaSetCounts, newer_waiting: int, size_meanwhile: int
+        self, replica_set: ReplicaSetCounts, newer_waiting: int, size_meanwhile: int
     ) -> int:
         """Return the next size of an old ReplicaSet to which scaleDownDelaySeconds applies.
 
@@ -187,11 +187,11 @@ class Sync:
         limit = self.item.settings.scale_down_delay_revision_limit
         if limit is not None and newer_waiting >= limit:
             return 0
-        if size.hash in self.deadlines:
-            return size_meanwhile if self.deadlines[size.hash] > self.now else 0
+        if replica_set.hash in self.deadlines:
+            return size_meanwhile if self.deadlines[replica_set.hash] > self.now else 0
         if self.observed.scale_down_delay:  # with a delay of 0, it is never scaled down
-            self.deadlines[size.hash] = self.now + self.observed.scale_down_delay
-        return size.replicas
+            self.deadlines[replica_set.hash] = self.now + self.observed.scale_down_delay
+        return replica_set.replicas
 
     def _pause(self) -> None:
         """Begin a pause, unless one has begun already or the update is aborted."""
@@ -289,30 +289,30 @@ class Sync:
         observed = self.observed
         canary = self.item.canary
         # Their unavailable pods go first, since that costs no availability.
-        for size in observed.older:
-            self._scale(size, min(size.available, size.replicas))
+        for replica_set in observed.older:
+            self._scale(replica_set, min(replica_set.available, replica_set.replicas))
         min_available = self.item.replicas - self.item.limits.max_unavailable
-        spare = sum(size.available for size in observed.sets) - min_available
+        spare = sum(replica_set.available for replica_set in observed.sets) - min_available
         if spare <= 0:
             return False
 
         waiting_sets = 0
         for untrimmed in reversed(observed.older):  # the newest first
-            size = replace(untrimmed, replicas=min(untrimmed.available, untrimmed.replicas))
+            replica_set = replace(untrimmed, replicas=min(untrimmed.available, untrimmed.replicas))
             if (
                 spare <= 0
-                or not size.replicas
-                or (canary.has_traffic_routing and self._gets_traffic(size))
+                or not replica_set.replicas
+                or (canary.has_traffic_routing and self._gets_traffic(replica_set))
             ):
                 continue
             # With a router, a ReplicaSet without traffic can lose all its pods at once.
-            new_size = 0 if canary.has_traffic_routing else max(size.replicas - spare, 0)
-            may_be_delayed = observed.is_promoted or size.hash in self.deadlines
+            new_size = 0 if canary.has_traffic_routing else max(replica_set.replicas - spare, 0)
+            may_be_delayed = observed.is_promoted or replica_set.hash in self.deadlines
             if canary.has_traffic_routing and may_be_delayed and not canary.dynamic_stable_scale:
-                new_size = self._size_with_delay(size, waiting_sets, size.replicas)
+                new_size = self._size_with_delay(replica_set, waiting_sets, replica_set.replicas)
                 waiting_sets += 1
-            self._scale(size, new_size)
-            spare -= size.replicas - new_size
+            self._scale(replica_set, new_size)
+            spare -= replica_set.replicas - new_size
         return bool(self.writes)
 
     # Blue-green
@@ -364,7 +364,9 @@ class Sync:
         """Return the size of the new ReplicaSet: previewReplicaCount until the preview is over."""
         state = self.state
         preview_count = strategy.preview_replica_count
-        other_hashes = {size.hash for size in self.observed.sets} - {self.observed.new.hash}
+        other_hashes = {replica_set.hash for replica_set in self.observed.sets} - {
+            self.observed.new.hash
+        }
         other_is_active = state.active_service in other_hashes
         has_resumed = state.past_preview and state.paused_at is None and not self.item.paused
         if preview_count is None or not other_is_active or state.promote_full or has_resumed:
@@ -380,9 +382,13 @@ class Sync:
             self._scale(observed.stable, replicas)
         self._scale_new(new_count)
         newest_first = reversed(observed.older)
-        idle = (size for size in newest_first if size.replicas and not self._gets_traffic(size))
-        for newer_waiting, size in enumerate(idle):
-            self._scale(size, self._size_with_delay(size, newer_waiting, replicas))
+        idle = (
+            replica_set
+            for replica_set in newest_first
+            if replica_set.replicas and not self._gets_traffic(replica_set)
+        )
+        for newer_waiting, replica_set in enumerate(idle):
+            self._scale(replica_set, self._size_with_delay(replica_set, newer_waiting, replicas))
 
 
 class _PlayedUpdate(NamedTuple):
@@ -415,12 +421,14 @@ def _play_update(observed: ObservedRollout, room: int | None) -> _PlayedUpdate:
     now = 0
     most_pods = 0
     for _ in range(_MAX_SYNCS):
-        most_pods = max(most_pods, sum(size.replicas for size in observed.sets))
+        most_pods = max(most_pods, sum(replica_set.replicas for replica_set in observed.sets))
         sync = Sync(observed, deadlines, now, goes_on=True)
         sync.run()
-        sizes = {size.hash: size.replicas for size in observed.sets} | dict(sync.writes)
+        sizes = {replica_set.hash: replica_set.replicas for replica_set in observed.sets} | dict(
+            sync.writes
+        )
         sets = _start_pods(observed.sets, sizes, room)
-        new = next(size for size in sets if size.hash == observed.new.hash)
+        new = next(replica_set for replica_set in sets if replica_set.hash == observed.new.hash)
         after = ObservedRollout(observed.item, replace(sync.state, paused_at=None), sets, new)
         if after == observed:
             # Only a planned scale-down can still change anything, so skip to after it.
@@ -436,7 +444,10 @@ def _start_pods(
     sets: tuple[ReplicaSetCounts, ...], sizes: dict[str, int], room: int | None
 ) -> tuple[ReplicaSetCounts, ...]:
     """Return the ReplicaSets with their new `sizes`, after the pods that have room have started."""
-    running = {size.hash: min(size.available, sizes[size.hash]) for size in sets}
+    running = {
+        replica_set.hash: min(replica_set.available, sizes[replica_set.hash])
+        for replica_set in sets
+    }
     capacity = sum(sizes.values()) if room is None else room
     free = max(capacity - sum(running.values()), 0)
     new_sets = []

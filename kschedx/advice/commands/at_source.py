@@ -4,11 +4,9 @@ A step is the instruction for one edit of a fix, usually a `kubectl patch`. If A
 that patch, the step loses its command, and an "In git" row says where to make the change instead.
 If an operator manages the pod, the step is redirected to the operator's custom resource.
 
-`make_lasting` is the entry point. In all functions, `wording` holds the fix's pod and cluster, and
-`operated` names a custom resource, with what kschedx knows about its kind in `owner_kind`.
-`wording.new` says that the pod is yet to be made from a new template, `wording.planned` that the
-custom resource does not have the user's change yet, and `wording.several_sets` that the fix changes
-several of the resource's sets of pods. `owner_kind.parts` is empty if a kind has only one set.
+`direct_to_source` is the entry point. In all functions, `operated` names a custom resource, with
+what kschedx knows about its kind in `owner_kind`. `owner_kind.parts` is empty if a kind has only
+one set.
 """
 
 from collections.abc import Iterator, Sequence
@@ -16,7 +14,7 @@ from typing import Any, Final
 
 from kschedx.advice.commands.operator_jobs import RecreateJob
 from kschedx.advice.edits.deletions import RecreatePods
-from kschedx.advice.edits.edit import KUBELET, Edit, PodEdit, Step, Wording
+from kschedx.advice.edits.edit import KUBELET, Edit, FixScope, PodEdit, Step
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.kubectl.diffs import Diff, diff_of, source_row
@@ -72,7 +70,7 @@ _MUST_PRODUCE: Final = "the resource must produce this in the"
 """The start of the heading of a diff whose fields are not those of the custom resource."""
 
 
-class LastingStep(Record):
+class StepAtSource(Record):
     """A step of a fix, with advice on where to make the change so that it is not reverted."""
 
     step: Step
@@ -93,7 +91,7 @@ def _source_rows(source: ManagedBy | None) -> tuple[Row, ...]:
     return (source_row(source),) if source else ()
 
 
-def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> LastingStep:
+def direct_to_source(step: Step, scope: FixScope, earlier: Sequence[Edit] = ()) -> StepAtSource:
     """Add advice to a step on where to make its change, such as in a Helm release.
 
     The step loses its command if an operator or a deployment tool would revert the change.
@@ -101,53 +99,51 @@ def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> 
     """
     edit = step.edit
     target = step.target
-    snapshot = wording.cluster.snapshot
+    snapshot = scope.cluster.snapshot
     if target is None or target.kind in ("Node", KUBELET):
-        return LastingStep(step)  # there is no manifest from which a tool could restore it
+        return StepAtSource(step)  # there is no manifest from which a tool could restore it
     if edit is not None and (neighbour := edit.for_neighbour(snapshot)):
         # The edit changes another workload, so the owners of that workload's pod decide.
         neighbour_edit, neighbour_pod = neighbour
-        advice = make_lasting(
-            replace(step, edit=neighbour_edit), replace(wording, pod=neighbour_pod)
+        advice = direct_to_source(
+            replace(step, edit=neighbour_edit), replace(scope, pod=neighbour_pod)
         )
         # The neighbour's pods run, so there is no Pending one to delete.
         return replace(advice, step=replace(advice.step, edit=edit), may_keep_pod=False)
 
     item = find_object(target, snapshot)
     replicas = None if edit is None else edit.scales_to
-    if redirected := _redirect_to_autoscaler(step, replicas, item, wording):
+    if redirected := _redirect_to_autoscaler(step, replicas, item, scope):
         return redirected
-    if item is not None and not step.patch and _is_in_no_manifest(step, target, wording):
-        return LastingStep(step)
+    if item is not None and not step.patch and _is_in_no_manifest(step, target, scope):
+        return StepAtSource(step)
 
-    is_pods_owner = _is_owner_of_pod(target, wording)
-    operated = (
-        operator_of_pod(wording.pod, snapshot) if is_pods_owner else item and operator_of(item)
-    )
+    is_pods_owner = _is_owner_of_pod(target, scope)
+    operated = operator_of_pod(scope.pod, snapshot) if is_pods_owner else item and operator_of(item)
     if operated and not (edit is not None and edit.in_custom_resource):
         edits = () if edit is None else (*earlier, edit)
         return _redirect_to_custom_resource(
-            step, edits, operated, wording, is_pods_owner=is_pods_owner
+            step, edits, operated, scope, is_pods_owner=is_pods_owner
         )
     if item is None:
-        return LastingStep(step)
-    return _advise_on_direct_change(step, target, item, wording)
+        return StepAtSource(step)
+    return _advise_on_direct_change(step, target, item, scope)
 
 
-def _is_in_no_manifest(step: Step, target: ObjectIdentity, wording: Wording) -> bool:
+def _is_in_no_manifest(step: Step, target: ObjectIdentity, scope: FixScope) -> bool:
     """Return whether no manifest has the field that a step without a patch is to change."""
     # If a workload gets neither a patch nor a command, the field is not in its template. Something
     # else, such as an admission webhook, adds it to the pods.
     is_in_template = step.command or target.kind not in WORKLOADS_BY_NAME
     # An operator's StatefulSet does not yet have a change that is only planned.
-    is_planned = wording.new and operator_of_pod(wording.pod, wording.cluster.snapshot) is not None
+    is_planned = scope.is_new_pod and operator_of_pod(scope.pod, scope.cluster.snapshot) is not None
     return not (is_in_template or is_planned) or target.kind == "PersistentVolumeClaim"
 
 
-def _is_owner_of_pod(target: ObjectIdentity, wording: Wording) -> bool:
+def _is_owner_of_pod(target: ObjectIdentity, scope: FixScope) -> bool:
     """Return whether `target` is one of the controllers above the fix's pod."""
-    pod = wording.pod
-    snapshot = wording.cluster.snapshot
+    pod = scope.pod
+    snapshot = scope.cluster.snapshot
     owners = [(owner.kind, owner.name) for owner in controller_chain(pod, snapshot)]
     if top_owner := top_controller_of(pod, snapshot):
         owners.append((top_owner.kind, top_owner.name))
@@ -155,12 +151,12 @@ def _is_owner_of_pod(target: ObjectIdentity, wording: Wording) -> bool:
 
 
 def _advise_on_direct_change(
-    step: Step, target: ObjectIdentity, item: Object, wording: Wording
-) -> LastingStep:
+    step: Step, target: ObjectIdentity, item: Object, scope: FixScope
+) -> StepAtSource:
     """Name the tool that deploys `item`, and drop a command that would be reverted or refused."""
-    source = managed_by(item, wording.cluster.snapshot, only=_only_operation(step, item))
+    source = managed_by(item, scope.cluster.snapshot, only=_only_operation(step, item))
     rows = _source_rows(source)
-    is_refused = _is_refused_by_kueue(step, item, wording)
+    is_refused = _is_refused_by_kueue(step, item, scope)
     if source is not None:
         step = replace(
             step, deployed_by=source.name, command=NO_COMMAND if source.reverts else step.command
@@ -168,8 +164,8 @@ def _advise_on_direct_change(
     if is_refused:
         name = f"{target.kind} {target.name}"
         harm = Row(Label.HARM, f"{name} must be deleted and created anew, as Kueue refuses a patch")
-        return LastingStep(replace(step, command=NO_COMMAND), (*rows, harm))
-    return LastingStep(step, rows)
+        return StepAtSource(replace(step, command=NO_COMMAND), (*rows, harm))
+    return StepAtSource(step, rows)
 
 
 def _only_operation(step: Step, item: Object) -> str:
@@ -196,16 +192,16 @@ def _only_adds_fields(step: Step, item: Object) -> bool:
 
 
 def with_pod_deletion(
-    steps: list[LastingStep], edits: Sequence[Edit], wording: Wording
-) -> list[LastingStep]:
+    steps: list[StepAtSource], edits: Sequence[Edit], scope: FixScope
+) -> list[StepAtSource]:
     """Append a step that deletes the Pending pod or its Job, if the operator would keep that.
 
     `steps` are the steps of a fix, and `edits` those of its edits that are made in a custom
     resource. The deletion waits until the operator has passed the change on to the pod's
     StatefulSet, because the new pod would otherwise get the old settings again.
     """
-    pod = wording.pod
-    snapshot = wording.cluster.snapshot
+    pod = scope.pod
+    snapshot = scope.cluster.snapshot
     workload = template_owner(pod, snapshot)
     operated = operator_of_pod(pod, snapshot)
     stored_pod = snapshot.get(Pod, pod.key)
@@ -213,7 +209,7 @@ def with_pod_deletion(
     if not (operated and pod_edits and stored_pod and stored_pod.pending):
         return steps
     if recreate_job := RecreateJob.of(pod, snapshot):
-        return [*steps, LastingStep(recreate_job.step(pod, wording.cluster))]
+        return [*steps, StepAtSource(recreate_job.step(pod, scope.cluster))]
 
     replacement = REPLACEMENTS.get((operated.group, operated.kind), UNKNOWN_OPERATOR)
     may_keep_pod = operated.owner_kind.takes_effect is not TakesEffect.BY_ITSELF
@@ -225,14 +221,14 @@ def with_pod_deletion(
         wait_command = NO_COMMAND  # this operator replaces no pod just for a new priority class
     else:
         return steps
-    deletion = RecreatePods((pod.key,)).step(pod, wording.cluster)
+    deletion = RecreatePods((pod.key,)).step(pod, scope.cluster)
     deletion = replace(deletion, prerequisite=wait_command)
-    other_steps = (lasting for lasting in steps if lasting.step.code != deletion.code)
+    other_steps = (at_source for at_source in steps if at_source.step.code != deletion.code)
     notes = (Row(Label.NOTE, replacement.delay),) if replacement.delay else ()
-    return [*other_steps, LastingStep(deletion, notes)]
+    return [*other_steps, StepAtSource(deletion, notes)]
 
 
-def _is_refused_by_kueue(step: Step, item: Object, wording: Wording) -> bool:
+def _is_refused_by_kueue(step: Step, item: Object, scope: FixScope) -> bool:
     """Return whether Kueue's webhook would refuse the step's patch of `item`."""
     if QUEUE_LABEL not in item.metadata.labels:
         return False
@@ -244,21 +240,19 @@ def _is_refused_by_kueue(step: Step, item: Object, wording: Wording) -> bool:
         if integration_of(item.kind_name).has_fixed_pod_shape
         else item
     )
-    return any(refused_by_kueue(item, after, wording.cluster.snapshot))
+    return any(refused_by_kueue(item, after, scope.cluster.snapshot))
 
 
-def make_manual_step_lasting(manual: ManualStep, wording: Wording) -> LastingStep:
+def direct_manual_step_to_source(manual: ManualStep, scope: FixScope) -> StepAtSource:
     """Return where to make a manual change of a template that an operator or a tool manages."""
-    pod = wording.pod
-    snapshot = wording.cluster.snapshot
+    pod = scope.pod
+    snapshot = scope.cluster.snapshot
     step = manual.instructions
     if operated := operator_of_pod(pod, snapshot):
         if manual.prefers_anti_affinity:
             step = replace(step, target=ObjectIdentity.of(pod))
-            return _redirect_to_custom_resource(
-                step, [manual], operated, wording, is_pods_owner=True
-            )
-        return LastingStep(
+            return _redirect_to_custom_resource(step, [manual], operated, scope, is_pods_owner=True)
+        return StepAtSource(
             step, (Row(Label.IN_GIT, f"change custom resource {operated}, which manages the pod"),)
         )
     top_owner = top_controller_of(pod, snapshot)
@@ -269,36 +263,36 @@ def make_manual_step_lasting(manual: ManualStep, wording: Wording) -> LastingSte
     )
     item = find_object(target, snapshot)
     source = managed_by(item, snapshot) if item is not None else None
-    return LastingStep(step, _source_rows(source))
+    return StepAtSource(step, _source_rows(source))
 
 
 def _redirect_to_autoscaler(
-    step: Step, replicas: int | None, item: Object | None, wording: Wording
-) -> LastingStep | None:
+    step: Step, replicas: int | None, item: Object | None, scope: FixScope
+) -> StepAtSource | None:
     """Redirect a step that scales `item` to `replicas` to the autoscaler that would revert it.
 
     Return None if the step does not scale anything, or if the workload has no autoscaler.
     """
     target = step.target
-    snapshot = wording.cluster.snapshot
+    snapshot = scope.cluster.snapshot
     if replicas is None or target is None or not (scaler := scaler_of(target, snapshot)):
         return None
     grows = isinstance(item, Workload) and replicas > item.replicas
     name, rows, command = scaler_edit(scaler, replicas, snapshot, grows=grows)
     if not grows and 0 < replicas < scaler.maximum:
-        workload = f"{target.kind} {wording.name(f'{target.namespace}/{target.name}')}"
+        workload = f"{target.kind} {scope.name(f'{target.namespace}/{target.name}')}"
         rows = (*lower_maximum_rows(scaler, replicas, workload, item, snapshot), *rows)
-    return LastingStep(replace(step, scaled_by=name, command=command, patch=()), rows)
+    return StepAtSource(replace(step, scaled_by=name, command=command, patch=()), rows)
 
 
 def _redirect_to_custom_resource(
     step: Step,
     edits: Sequence[Edit],
     operated: OperatorResource,
-    wording: Wording,
+    scope: FixScope,
     *,
     is_pods_owner: bool,
-) -> LastingStep:
+) -> StepAtSource:
     """Redirect a step to the custom resource `operated`, whose operator would revert it.
 
     `edits` are the fix's edits of that resource so far, and end with the step's edit if it has one.
@@ -307,18 +301,18 @@ def _redirect_to_custom_resource(
     assert step.target is not None
     rule_fields: tuple[str, ...] = ()
     if is_pods_owner and edits:
-        rule_source, rule_fields = _find_source_of_node_rules(edits[-1], wording)
+        rule_source, rule_fields = _find_source_of_node_rules(edits[-1], scope)
         operated = rule_source or operated
     if operated.owner_kind.fallback_advice:  # only a kind without fields for its pods has that
-        return _advise_without_field(step, operated, wording.pod)
+        return _advise_without_field(step, operated, scope.pod)
 
-    pod = wording.pod
-    snapshot = wording.cluster.snapshot
+    pod = scope.pod
+    snapshot = scope.cluster.snapshot
     resource = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
     source = managed_by(resource, snapshot) if resource is not None else None
     patch = None
     joint_patch = None
-    can_patch = _is_patch_enough(operated, wording) and is_pods_owner and edits
+    can_patch = _is_patch_enough(operated, scope) and is_pods_owner and edits
     # A resource that has a controller of its own gets no patch, as that could revert it.
     if can_patch and resource and not resource.metadata.controller:
         from kschedx.advice.commands.resource_patch import resource_patch
@@ -332,25 +326,25 @@ def _redirect_to_custom_resource(
     command = patch.command if patch and not source else NO_COMMAND
 
     edit = edits[-1] if edits else None
-    change = _resource_change(edit, operated, wording, rule_fields)
+    change = _resource_change(edit, operated, scope, rule_fields)
     rows = [*_source_rows(source), _where_to_change_row(step, operated, change, command)]
     rows += change.rows
-    if not (command or change.diff) and (effect := _effect_diff(step, change, wording)):
+    if not (command or change.diff) and (effect := _effect_diff(step, change, scope)):
         rows.append(effect.row)
-    rows += _caveat_rows(operated, patch if command else None, wording)
+    rows += _caveat_rows(operated, patch if command else None, scope)
 
     step = replace(step, owner=str(operated), command=command, resource_patch=patch)
     if joint_patch:
         step = replace(step, joint_command=joint_patch.command)
     if source:
         step = replace(step, deployed_by=source.name)
-    advice = LastingStep(step, tuple(rows), change.diff)
+    advice = StepAtSource(step, tuple(rows), change.diff)
     if not is_pods_owner:
         return advice
-    return _with_effect_on_pods(advice, edit, change.settings, operated, wording)
+    return _with_effect_on_pods(advice, edit, change.settings, operated, scope)
 
 
-def _advise_without_field(step: Step, operated: OperatorResource, pod: Pod) -> LastingStep:
+def _advise_without_field(step: Step, operated: OperatorResource, pod: Pod) -> StepAtSource:
     """Say what to do instead, for a custom resource that has no fields for its pods' settings."""
     rows = [
         Row(
@@ -360,19 +354,19 @@ def _advise_without_field(step: Step, operated: OperatorResource, pod: Pod) -> L
     ]
     if isinstance(step.edit, PodEdit) and (diff := _pod_diff(step.edit, pod, "the Pod")):
         rows.append(diff.row)
-    return LastingStep(replace(step, owner=str(operated), command=NO_COMMAND), tuple(rows))
+    return StepAtSource(replace(step, owner=str(operated), command=NO_COMMAND), tuple(rows))
 
 
-def _is_patch_enough(operated: OperatorResource, wording: Wording) -> bool:
+def _is_patch_enough(operated: OperatorResource, scope: FixScope) -> bool:
     """Return whether a patch of the custom resource could make the whole change.
 
     A patch changes one set of pods in the resource as it is stored now. It has no effect while a
     Job with the old settings stays.
     """
-    recreate_job = RecreateJob.of(wording.pod, wording.cluster.snapshot)
-    old_job_stays = recreate_job and not recreate_job.step(wording.pod, wording.cluster).command
-    changes_several_sets = wording.several_sets and operated.owner_kind.parts
-    return not (old_job_stays or wording.planned or changes_several_sets)
+    recreate_job = RecreateJob.of(scope.pod, scope.cluster.snapshot)
+    old_job_stays = recreate_job and not recreate_job.step(scope.pod, scope.cluster).command
+    changes_several_sets = scope.changes_several_sets and operated.owner_kind.parts
+    return not (old_job_stays or scope.corrects_planned_change or changes_several_sets)
 
 
 def _where_to_change_row(
@@ -389,29 +383,29 @@ def _where_to_change_row(
 
 
 def _caveat_rows(
-    operated: OperatorResource, printed_patch: ResourcePatch | None, wording: Wording
+    operated: OperatorResource, printed_patch: ResourcePatch | None, scope: FixScope
 ) -> Iterator[Row]:
     """Yield the reasons why a change of the custom resource may not work as described."""
     if operated.owner_kind.resource and (operated.group, operated.kind) not in COMPARED_OPERATORS:
         yield Row(Label.UNSURE, NOT_COMPARED, is_detail=True)
     # A tuple is a JSON patch, which is used only if items of a list change.
-    if wording.new and printed_patch and isinstance(printed_patch.change, tuple):
+    if scope.is_new_pod and printed_patch and isinstance(printed_patch.change, tuple):
         yield Row(Label.IN_GIT, "add it there too, as applying that replaces the whole list")
-    if pause := describe_pause(operated, wording.pod.namespace, wording.cluster.snapshot):
+    if pause := describe_pause(operated, scope.pod.namespace, scope.cluster.snapshot):
         yield Row(Label.NOTE, f"{pause}, so the change waits until you resume it")
 
 
 def _find_source_of_node_rules(
-    edit: Edit, wording: Wording
+    edit: Edit, scope: FixScope
 ) -> tuple[OperatorResource | None, tuple[str, ...]]:
     """Return the custom resource and the fields that state the node rules which an edit changes.
 
     Return (None, ()) if the edit changes no node rule, or if the origin of one is not known.
     """
-    edited_pod = edit.apply_to_pod(wording.pod) if isinstance(edit, PodEdit) else wording.pod
+    edited_pod = edit.apply_to_pod(scope.pod) if isinstance(edit, PodEdit) else scope.pod
     rules_after = node_rules(edited_pod)
-    changed = [rule for rule in node_rules(wording.pod) if rule not in rules_after]
-    stated = stated_rules(wording.pod, wording.cluster.snapshot) if changed else None
+    changed = [rule for rule in node_rules(scope.pod) if rule not in rules_after]
+    stated = stated_rules(scope.pod, scope.cluster.snapshot) if changed else None
     if stated is None or not all(rule in stated.paths for rule in changed):
         return None, ()
     return stated.source, tuple(dict.fromkeys(stated.paths[rule] for rule in changed))
@@ -430,7 +424,7 @@ class _ResourceChange(Record):
 
 
 def _resource_change(
-    edit: Edit | None, operated: OperatorResource, wording: Wording, rule_fields: Sequence[str]
+    edit: Edit | None, operated: OperatorResource, scope: FixScope, rule_fields: Sequence[str]
 ) -> _ResourceChange:
     """Translate an edit of a pod into a change of its custom resource.
 
@@ -439,10 +433,10 @@ def _resource_change(
     from kschedx.advice.commands.resource_patch import ResourceFields, changed_settings
 
     owner_kind = operated.owner_kind
-    pod = wording.pod
-    snapshot = wording.cluster.snapshot
+    pod = scope.pod
+    snapshot = scope.cluster.snapshot
     fields = ResourceFields.of(operated, pod, snapshot)
-    if wording.several_sets and owner_kind.parts:
+    if scope.changes_several_sets and owner_kind.parts:
         # Without one particular set of pods, the field's name has a placeholder for the set.
         fields = replace(fields, pod_set=None)
 
@@ -491,15 +485,15 @@ def _pod_diff(edit: PodEdit, pod: Pod, heading: str) -> Diff | None:
     return diff_of(heading, before, after, "spec") if before != after else None
 
 
-def _effect_diff(step: Step, change: _ResourceChange, wording: Wording) -> Diff | None:
+def _effect_diff(step: Step, change: _ResourceChange, scope: FixScope) -> Diff | None:
     """Return a diff of what the changed custom resource must produce in its pod or workload.
 
     It guides the user if there is neither a command nor a diff of the resource itself.
     """
     edit = step.edit
     if isinstance(edit, PodEdit):
-        return _pod_diff(edit, wording.pod, f"{_MUST_PRODUCE} Pod")
-    item = find_object(step.target, wording.cluster.snapshot) if step.target else None
+        return _pod_diff(edit, scope.pod, f"{_MUST_PRODUCE} Pod")
+    item = find_object(step.target, scope.cluster.snapshot) if step.target else None
     if (
         item is not None
         and step.patch
@@ -512,22 +506,22 @@ def _effect_diff(step: Step, change: _ResourceChange, wording: Wording) -> Diff 
 
 
 def _with_effect_on_pods(
-    advice: LastingStep,
+    advice: StepAtSource,
     edit: Edit | None,
     settings: Sequence[str],
     operated: OperatorResource,
-    wording: Wording,
-) -> LastingStep:
+    scope: FixScope,
+) -> StepAtSource:
     """Add how a change of the resource reaches the pod, and what it does to the running pods."""
     effect = operated.owner_kind.takes_effect
-    pod = wording.pod
-    snapshot = wording.cluster.snapshot
+    pod = scope.pod
+    snapshot = scope.cluster.snapshot
     rows = list(advice.rows)
     may_keep_pod = False
-    changes_pod = isinstance(edit, PodEdit) and not wording.new
-    if not wording.new and (job := RecreateJob.of(pod, snapshot)):
+    changes_pod = isinstance(edit, PodEdit) and not scope.is_new_pod
+    if not scope.is_new_pod and (job := RecreateJob.of(pod, snapshot)):
         rows.append(Row(Label.HARM, f"Job {job.job} must be deleted, as it keeps its old settings"))
-        rows += job.rows(wording)
+        rows += job.rows(scope)
     elif changes_pod and effect is TakesEffect.AFTER_DELETION:
         owners = controller_chain(pod, snapshot)
         may_keep_pod = not any(owner.replaces_waiting_pods for owner in owners)
@@ -542,20 +536,15 @@ def _with_effect_on_pods(
         rows.append(Row(Label.NOTE, note, is_detail=pod_exists))
         may_keep_pod |= pod_exists
         changes_pod &= len(settings) > 1  # only another setting can make it restart pods
-    if (
-        replacement
-        and replacement.deletes_pods
-        and changes_pod
-        and _has_ready_pod(operated, wording)
-    ):
+    if replacement and replacement.deletes_pods and changes_pod and _has_ready_pod(operated, scope):
         harm = f"{replacement.operator} restarts each running pod that this changes"
         rows.append(Row(Label.HARM, harm))
     return replace(advice, rows=tuple(rows), may_keep_pod=may_keep_pod)
 
 
-def _has_ready_pod(operated: OperatorResource, wording: Wording) -> bool:
+def _has_ready_pod(operated: OperatorResource, scope: FixScope) -> bool:
     """Return whether the custom resource, in the namespace of the fix's pod, has a Ready pod."""
-    snapshot = wording.cluster.snapshot
-    namespace = wording.pod.namespace
+    snapshot = scope.cluster.snapshot
+    namespace = scope.pod.namespace
     ready = (pod for pod in snapshot.all(Pod).values() if pod.namespace == namespace and pod.ready)
     return any(operated in operators_of_pod(pod, snapshot) for pod in ready)

@@ -1,4 +1,4 @@
-"""`RunScript`: the simulation step that carries out the commands of a script, one after the other.
+"""`RunScript`: the simulation action that carries out the commands of a script in order.
 
 Each command first sends its requests to the simulated API server. The accepted writes then go into
 the simulated cluster, and the command waits or drains if it has to. Between two commands,
@@ -45,7 +45,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.write import Write
-from kschedx.replay.simulate.change import RemoveNode, Settle, Step, Wait
+from kschedx.replay.simulate.change import Action, RemoveNode, Settle, Wait
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.run import snapshot_of
 from kschedx.replay.simulate.simulation import Simulation
@@ -123,7 +123,7 @@ class ScriptEnd(Record):
     """
 
 
-class RunScript(Step):
+class RunScript(Action):
     """Carries out the commands of a script in the order in which bash would."""
 
     script: Script
@@ -268,12 +268,12 @@ class RunScript(Step):
 class _SimulatingRunner(CommandRunner):
     """Carries out the commands of a script in one simulation."""
 
-    def __init__(self, step: RunScript, simulation: Simulation) -> None:
-        self._step = step
+    def __init__(self, action: RunScript, simulation: Simulation) -> None:
+        self._action = action
         self._simulation = simulation
         self._world = simulation.world
         self._server = ScriptServer(self._world.initial.snapshot, self._world.server)
-        self._server.helm_arguments = step.helm_arguments
+        self._server.helm_arguments = action.helm_arguments
         self._commands: list[Command] = []
         self._ends: list[CommandEnd] = []
 
@@ -304,10 +304,10 @@ class _SimulatingRunner(CommandRunner):
 
     def _run_parts(self, command: Command) -> bool:
         """Carry out each part of one command. Return False if the script cannot go on after it."""
-        step = self._step
+        action = self._action
         ends = self._ends
         self._server.corrections = [
-            correction for correction in step.corrections if correction.line == command.line
+            correction for correction in action.corrections if correction.line == command.line
         ]
         parts = command.parts(ScriptProgress(self.server, lambda: ends[-1].fails))
         for position, part in enumerate(parts):
@@ -318,12 +318,12 @@ class _SimulatingRunner(CommandRunner):
                 notes = [*request.notes, *command.defaults.notes]
                 doubts = [*request.doubts, *command.defaults.doubts]
                 request = replace(request, notes=notes, doubts=doubts)
-            end = replace(step.carry_out(part, request, self._simulation), whole_command=command)
+            end = replace(action.carry_out(part, request, self._simulation), whole_command=command)
             ends.append(end)
             hangs = (end.is_stuck and not end.gives_up) or not self._world.settled
             if hangs or request.never_ends:
                 return False
-            if step.ends_with is not None and step.ends_with(end):
+            if action.ends_with is not None and action.ends_with(end):
                 return False
         return True
 
