@@ -15,10 +15,23 @@ IDLE_LOAD = 0.3
 PAGE = """\
 # Benchmarks
 
-This page says how long kschedx takes from start to exit, and how much memory it needs. Each
-command runs as a user would run it, with its text output. It also searches for fixes, unless its
-row says "without fixes", which stands for `--no-fixes`. The clusters are generated, and are read
-from a file unless the row says "live".
+This page says how long kschedx takes from start to exit, and how much memory it needs.
+[Method](#method) has the machine, and explains the columns.
+
+## Everyday questions
+
+{everyday}
+
+The cluster is like a company's platform: nearly full nodes, Karpenter, a service mesh, autoscalers
+of pods, PodDisruptionBudgets and Argo CD. The larger one has ten times the nodes and pods, but the
+workload in question keeps its size. The peak memory and the runs are those of the larger cluster.
+[Which command?](reference/commands.md#which-command) has the commands for such questions.
+
+## Method
+
+Each command runs as a user would run it, with its text output. It also searches for fixes, unless
+its row says "without fixes", which stands for `--no-fixes`. The clusters are generated, and are
+read from a file unless the row says "live".
 
 All figures come from one run of `make bench` on {today}, with {machine}.{remark}
 
@@ -26,15 +39,6 @@ A time is the median of a command's runs, and the column *runs* says how many th
 virtual machines differ by a factor of two or more, also from one minute to the next. So expect
 other seconds on your machine, but similar ratios. A *target* is the most that the project wants a
 figure to be, and no target is in seconds.
-
-## Everyday questions
-
-The cluster is like a company's platform: nearly full nodes, Karpenter, a service mesh, autoscalers
-of pods, PodDisruptionBudgets and Argo CD. The larger one has ten times the nodes and pods, but the
-workload in question keeps its size. The peak memory and the runs are those of the larger cluster.
-[Which command?](reference/commands.md#which-command) has the commands for such questions.
-
-{everyday}
 
 ## Other work
 

@@ -133,7 +133,7 @@ PREFERENCES: Final = (
 )
 """The preferences among fixes. If two of them disagree, the earlier one wins.
 
-Their docstrings are printed in docs/fixes.md.
+Their docstrings are printed in docs/reference/fix-rules.md.
 """
 
 

@@ -81,7 +81,8 @@ RULES: Final = (
         "A manifest with an invalid value or field",
         "an [invalid value](reference/manifests.md#invalid-values), such as `protocol: tcp`, a "
         "probe without a handler or a mount without a volume, an unknown field that Flux drops, "
-        "or an [object that Argo CD or Flux refuses](check.md#objects-of-argo-cd-and-flux)",
+        "or an [object that Argo CD or Flux refuses]"
+        "(reference/check.md#objects-of-argo-cd-and-flux)",
         plural_predicate="are invalid",
     ),
     CheckRule(
@@ -216,7 +217,7 @@ RULES: Final = (
         RiskTopic.RESET_REPLICAS,
         Severity.NOTE,
         "An apply that lowers the replicas of an autoscaler",
-        "an apply that lowers [an autoscaler's replicas](check.md#autoscaled-replicas)",
+        "an apply that lowers [an autoscaler's replicas](reference/check.md#autoscaled-replicas)",
         plural_predicate="would lose replicas",
     ),
     CheckRule(

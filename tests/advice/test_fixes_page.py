@@ -1,4 +1,4 @@
-"""The lists in docs/fixes.md are those of the code.
+"""The lists in docs/reference/fix-rules.md are those of the code.
 
 To write them anew: `python -m tests.advice.test_fixes_page`.
 """
@@ -11,7 +11,7 @@ from kschedx.advice.order import PREFERENCES
 from kschedx.advice.remedy_kinds import RemedyKind, Side
 from kschedx.advice.rules import FIX_RULES
 
-PAGE = Path(__file__).parents[2] / "docs" / "fixes.md"
+PAGE = Path(__file__).parents[2] / "docs" / "reference" / "fix-rules.md"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.S)
 SIDES = {Side.WORKLOAD: "workload", Side.CLUSTER: "cluster", Side.NEIGHBOURS: "other pods"}
 

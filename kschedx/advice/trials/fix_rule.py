@@ -19,7 +19,7 @@ class FixRule(Record):
     name: str
     """The rule's name in JSON. Names never change."""
     reason: str
-    """A sentence for users, which --details and docs/fixes.md print."""
+    """A sentence for users, which --details and docs/reference/fix-rules.md print."""
     is_broken: Callable[[Fix, Problem], bool] = lambda *_: False
     """The condition of a rule that judges a fix by itself."""
     is_outdone: Callable[[Fix, Problem, Sequence[Fix]], bool] = lambda *_: False
