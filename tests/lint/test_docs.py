@@ -111,9 +111,10 @@ def test_pages_for_users_do_not_lead_into_the_code() -> None:
     assert found == []
 
 
-def test_page_on_accuracy_names_the_commit_of_each_section() -> None:
+def test_page_on_accuracy_names_the_commit_of_each_figure() -> None:
     page = (ROOT / "docs" / "accuracy.md").read_text(encoding="utf-8")
-    figures, _, commits = page.partition("## When the figures were measured")
-    sections = re.findall(r"^## (.*)", figures, re.MULTILINE)
+    figures, _, _ = page.partition("## Known limits")
+    rows = re.findall(r"^\| .*(?<!\| commit \|)$", figures, re.MULTILINE)
 
-    assert [name for name in sections if name not in commits] == []
+    assert len(rows) >= 10
+    assert [row for row in rows if not re.search(r" [0-9a-f]{8,} \|$", row)] == []
