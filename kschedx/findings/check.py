@@ -26,7 +26,7 @@ from kschedx.changes.detection.facts import HarmByApply
 from kschedx.changes.detection.manifests import assess_manifests
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
-from kschedx.changes.detection.rollout_result import AssessedRollout
+from kschedx.changes.detection.single_rollout import AssessedRollout
 from kschedx.changes.detection.suspects import STRATEGY
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
@@ -141,7 +141,10 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
         finding = replace(
             finding, fixes=fixes.items, rejected_fixes=fixes.rejected, correction=values
         )
-        if isinstance(finding.facts, AssessedRollout) and finding.facts.rollout.outcome.finding:
+        if (
+            isinstance(finding.facts, AssessedRollout)
+            and finding.facts.result.rollout.outcome.finding
+        ):
             finding = _refine_stuck_rollout(finding, fixes)
     return replace(finding, facts=None, search=None)
 

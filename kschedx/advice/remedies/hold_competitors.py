@@ -15,8 +15,8 @@ from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.report import RolloutRun
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.pod import PodSchedulingGate
 
@@ -25,24 +25,24 @@ _MAX_HELD_GROUPS: Final = 5
 
 
 def _for_stuck_rollout(goal: GoalSearch) -> Iterator[Proposal]:
-    stuck = goal.rollout
+    analysis = goal.rollout
     # If the rollout only waits for pods that are not Ready now, more room does not help.
-    if stuck is None or stuck.worst.pods_assumed_not_to_recover:
+    if analysis is None or analysis.worst.pods_assumed_not_to_recover:
         return
-    if stuck.new_pod is not None:
+    if analysis.new_pod is not None:
         # The competitor is a pod that another workload would create during the rollout.
-        without_new_pod = replace(stuck.worst.rollout, arrivals={})
-        yield ProposedEdits((HoldNewPods(stuck.new_pod.owner),), scenario=without_new_pod)
-    yield from _hold_edits(goal, stuck)
+        without_new_pod = replace(analysis.worst.rollout, arrivals={})
+        yield ProposedEdits((HoldNewPods(analysis.new_pod.owner),), scenario=without_new_pod)
+    yield from _hold_edits(goal, analysis)
 
 
-def _hold_edits(goal: GoalSearch, stuck: StuckRollout) -> Iterator[Edits]:
+def _hold_edits(goal: GoalSearch, analysis: RolloutAnalysis) -> Iterator[Edits]:
     """Yield the edit that holds back as few waiting pods as the rollout needs to get room."""
 
     def trial_holding(pods: Iterable[str]) -> ProposedEdits:
-        return ProposedEdits((HoldPods(tuple(pods), suggests_gate=_supports_gates(stuck)),))
+        return ProposedEdits((HoldPods(tuple(pods), suggests_gate=_supports_gates(analysis)),))
 
-    held_pods = dict.fromkeys(_pending_competitors(stuck, stuck.run))  # an ordered set
+    held_pods = dict.fromkeys(_pending_competitors(analysis, analysis.run))  # an ordered set
     if not held_pods:
         return
     # Once these pods are held back, others may take the room. Add those too.
@@ -50,7 +50,7 @@ def _hold_edits(goal: GoalSearch, stuck: StuckRollout) -> Iterator[Edits]:
         tried = goal.simulate(trial_holding(held_pods))
         if tried.reaches_goal or tried.rollout is None:
             break
-        held_pods |= dict.fromkeys(_pending_competitors(stuck, tried.rollout.run))
+        held_pods |= dict.fromkeys(_pending_competitors(analysis, tried.rollout.run))
     # Release each pod again if the rollout does just as well without holding it.
     for pod in list(held_pods):
         others = [other for other in held_pods if other != pod]
@@ -61,22 +61,22 @@ def _hold_edits(goal: GoalSearch, stuck: StuckRollout) -> Iterator[Edits]:
     yield trial_holding(held_pods).edits
 
 
-def _pending_competitors(stuck: StuckRollout, run: RolloutRun) -> tuple[str, ...]:
+def _pending_competitors(analysis: RolloutAnalysis, run: RolloutRun) -> tuple[str, ...]:
     """Return the pods that were Pending before the rollout and take the capacity it frees.
 
     A pod is left out if kschedx knows no way to hold it back, such as suspending its Job.
     """
     keys = dict.fromkeys(competitor.pod for competitor in run.thieves)
-    cluster = stuck.cluster
+    cluster = analysis.cluster
     pods = (cluster.waiting[key].pod for key in keys if key in cluster.waiting)
     return tuple(pod.key for pod in pods if HoldPods.can_hold(pod, cluster))
 
 
-def _supports_gates(stuck: StuckRollout) -> bool:
+def _supports_gates(analysis: RolloutAnalysis) -> bool:
     """Return whether the rollout's scheduler would hold back a pod that has a scheduling gate."""
-    gated = stuck.pod.with_spec(scheduling_gates=(PodSchedulingGate("example.com/wait"),))
-    scheduler = stuck.worst.world.scheduler
-    cluster = stuck.cluster
+    gated = analysis.pod.with_spec(scheduling_gates=(PodSchedulingGate("example.com/wait"),))
+    scheduler = analysis.worst.world.scheduler
+    cluster = analysis.cluster
     return scheduler.hold_verdict(cluster.view(gated), cluster) is not None
 
 

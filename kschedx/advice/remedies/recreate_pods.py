@@ -34,7 +34,7 @@ from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.goal import GoalSearch
-    from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
 
 class LowerPartition(SetPartition):
@@ -106,39 +106,42 @@ def _delete_later_replica(search: RemedySearch, evidence: Evidence) -> Iterator[
 
 def _propose_for_stuck_rollout(goal: GoalSearch) -> Iterator[Proposal]:
     """Yield the deletion of the pods that a foreseen rollout would wait for in vain."""
-    stuck = goal.rollout
+    analysis = goal.rollout
     # With `pods_assumed_not_to_recover`, the rollout is stuck only on the assumption that they
     # never recover.
-    if stuck is not None and not stuck.worst.pods_assumed_not_to_recover:
-        yield from _stuck_pod_edits(stuck)
-        yield from _delete_outdated_pod_after_script(goal, stuck)
+    if analysis is not None and not analysis.worst.pods_assumed_not_to_recover:
+        yield from _stuck_pod_edits(analysis)
+        yield from _delete_outdated_pod_after_script(goal, analysis)
 
 
-def _stuck_pod_edits(stuck: StuckRollout) -> Iterator[Edits]:
+def _stuck_pod_edits(analysis: RolloutAnalysis) -> Iterator[Edits]:
     """Yield edits that delete pods of the workload that were stuck before the rollout.
 
     These are StatefulSet pods that are not Ready, and pods that never finish terminating.
     """
     unready_keys = []
     terminating = []
-    for key, pod in stuck.cluster.snapshot.all(Pod).items():
-        live = stuck.worst.world.store.pods.get(key)
-        if live is None or not stuck.belongs_to_workload(live.owner):
+    for key, pod in analysis.cluster.snapshot.all(Pod).items():
+        live = analysis.worst.world.store.pods.get(key)
+        if live is None or not analysis.belongs_to_workload(live.owner):
             continue
         if live.created > 0:
             continue  # the simulation has replaced the snapshot's pod with one of the same name
         if live.stuck and pod.terminating:
             terminating.append(pod)
-        elif stuck.item.has_ordinals and not live.ready:
+        elif analysis.first_version.has_ordinals and not live.ready:
             unready_keys.append(key)
     if unready_keys:
         recreate = RecreatePods(tuple(sorted(unready_keys)))
         yield (recreate,)
         lowest_ordinal = min(
-            ordinal_of(stuck.worst.world.store.pods[key].pod) or 0 for key in unready_keys
+            ordinal_of(analysis.worst.world.store.pods[key].pod) or 0 for key in unready_keys
         )
-        if stuck.item.numbers_pods_in_sequence and lowest_ordinal < stuck.item.partition:
-            yield LowerPartition(key_of(stuck.item), lowest_ordinal), recreate
+        if (
+            analysis.first_version.numbers_pods_in_sequence
+            and lowest_ordinal < analysis.first_version.partition
+        ):
+            yield LowerPartition(key_of(analysis.first_version), lowest_ordinal), recreate
     if terminating:
         terminating.sort(key=lambda pod: pod.key)
         keys = tuple(pod.key for pod in terminating)
@@ -146,18 +149,20 @@ def _stuck_pod_edits(stuck: StuckRollout) -> Iterator[Edits]:
         yield (EndDeletion(terminating[0].spec.node_name, keys, finalizers),)
 
 
-def _delete_outdated_pod_after_script(goal: GoalSearch, stuck: StuckRollout) -> Iterator[Proposal]:
+def _delete_outdated_pod_after_script(
+    goal: GoalSearch, analysis: RolloutAnalysis
+) -> Iterator[Proposal]:
     """Yield the deletion of a stuck pod that an earlier command of the user's script has created.
 
     The pod keeps the template of that command. It does not exist before the script, so it is
     deleted afterwards.
     """
     script = goal.script
-    live = stuck.worst.stuck_pod
-    if not (script and live and stuck.item.has_ordinals):
+    live = analysis.worst.stuck_pod
+    if not (script and live and analysis.first_version.has_ordinals):
         return
     is_created_by_script = live.created > 0
-    if is_created_by_script and live in stuck.worst.old_pods:
+    if is_created_by_script and live in analysis.worst.old_pods:
         edit = RecreatePods((live.key,))
         yield ProposedEdits((edit,), scenario=script.scenario.followed_by_deletion(live.pod))
 

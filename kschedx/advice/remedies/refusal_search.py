@@ -62,7 +62,7 @@ from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.detection.detectors.stuck import stuck_workload_risk
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.scenarios.pending_pod import evidence_of
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.diagnosis.evidence import Subject, workload_evidence
 from kschedx.diagnosis.investigation import Investigation, investigate
 from kschedx.model.api.core import Namespace, ServiceAccount
@@ -195,7 +195,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
             rollout = Rollout(
                 self._plane, snapshot, [workload], also=competitors, deletes_old_pods=True
             )
-            return GoalSearch.of_rollout(StuckRollout(rollout.simulate()))
+            return GoalSearch.of_rollout(RolloutAnalysis.of_run(rollout.simulate()))
         owners = (owner, *map(Owner.of, competitors))
         steps = (Apply((workload, *competitors)), Settle())
         change = Change(steps, frozenset(owners), setup=(MarkNew(owners),))

@@ -20,7 +20,7 @@ from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.goal import GoalSearch
-    from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
 
 class ReleasePartition(LowerPartition):
@@ -32,7 +32,7 @@ class ReleasePartition(LowerPartition):
     follows_change: ClassVar[bool] = True
 
 
-def is_held_by_partition(rollout: StuckRollout) -> bool:
+def is_held_by_partition(rollout: RolloutAnalysis) -> bool:
     """Return whether the rollout is held, and its workload has a partition that can be lowered."""
     run = rollout.worst
     has_partition = run.item.takes_partition and run.item.partition > 0
@@ -44,8 +44,8 @@ def is_gap_of_held_workload(risk: Risk, held: Risk) -> bool:
     return risk.code is RiskCode.OUTAGE and risk.workload == held.workload
 
 
-def _release(rollout: StuckRollout) -> ProposedEdits:
-    return ProposedEdits((ReleasePartition(key_of(rollout.item), 0),), is_exact=True)
+def _release(rollout: RolloutAnalysis) -> ProposedEdits:
+    return ProposedEdits((ReleasePartition(key_of(rollout.first_version), 0),), is_exact=True)
 
 
 def _propose(goal: GoalSearch) -> Iterator[Proposal]:

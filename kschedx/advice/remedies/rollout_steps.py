@@ -2,8 +2,7 @@
 
 Some rollouts need a person: to repair a dead node, to find out why an old pod is not Ready, or to
 delete pods under the strategy OnDelete. This module returns those manual steps, and the rollback of
-a rollout that is under way. `StuckRollout.worst` is the simulation with the least favourable order
-of events.
+a rollout that is under way.
 """
 
 from collections.abc import Iterator, Sequence
@@ -19,40 +18,40 @@ from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.words import inflect, join_few_names
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.wording.printed_commands import delete_command, kschedx, kubectl
 from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.live_pod import LivePod
 
 
-def advice_for_rollout(stuck: StuckRollout, fixes: Sequence[Fix]) -> Iterator[Fix]:
+def advice_for_rollout(analysis: RolloutAnalysis, fixes: Sequence[Fix]) -> Iterator[Fix]:
     """Yield the manual steps for a stuck rollout. `fixes` are those that the search has found."""
     if not fixes:
-        yield from map(Fix.of_manual_step, _steps_for_stuck_pod(stuck))
-    stuck_pod = stuck.worst.stuck_pod
-    obstacle = stuck.worst.world.cannot_start.get(stuck_pod.uid) if stuck_pod else None
+        yield from map(Fix.of_manual_step, _steps_for_stuck_pod(analysis))
+    stuck_pod = analysis.worst.stuck_pod
+    obstacle = analysis.worst.world.cannot_start.get(stuck_pod.uid) if stuck_pod else None
     if obstacle:
         yield from map(Fix.of_manual_step, suggest_existing_keys(obstacle.keys))
         yield from map(Fix.of_manual_step, suggest_new_object(obstacle.keys))
 
 
-def rollback_for_stuck_rollout(stuck: StuckRollout) -> Iterator[Fix]:
+def rollback_for_stuck_rollout(analysis: RolloutAnalysis) -> Iterator[Fix]:
     """Yield the rollback of a rollout that is under way, as `kschedx why` would offer it."""
-    rollout = stuck.worst.rollout
-    live = stuck.worst.stuck_pod
-    undo = UndoRollout.of(stuck.item, rollout.snapshot)
+    rollout = analysis.worst.rollout
+    live = analysis.worst.stuck_pod
+    undo = UndoRollout.of(analysis.first_version, rollout.snapshot)
     # The stuck pod may exist only in the simulation, and then no command can name it.
-    pod = live.pod if live is not None and live.key in rollout.snapshot.all(Pod) else stuck.pod
+    pod = live.pod if live is not None and live.key in rollout.snapshot.all(Pod) else analysis.pod
     if not undo:
         return
-    outcomes = OutcomeSimulator(rollout.control_plane, stuck.cluster)
-    if fix := rollback_fix(undo, pod, stuck.item, outcomes):
-        yield InCluster(scope_for(pod, stuck.cluster), outcomes).priced(fix)
+    outcomes = OutcomeSimulator(rollout.control_plane, analysis.cluster)
+    if fix := rollback_fix(undo, pod, analysis.first_version, outcomes):
+        yield InCluster(scope_for(pod, analysis.cluster), outcomes).priced(fix)
 
 
-def steps_to_continue_rollout(rollout: StuckRollout) -> Iterator[Fix]:
+def steps_to_continue_rollout(rollout: RolloutAnalysis) -> Iterator[Fix]:
     """Yield what a person must do for a rollout that is not stuck, but does not go on by itself.
 
     Its controller either waits for something outside the simulation, or for the old pods to be
@@ -68,14 +67,14 @@ def steps_to_continue_rollout(rollout: StuckRollout) -> Iterator[Fix]:
         yield from map(Fix.of_manual_step, _deletion_steps(rollout))
 
 
-def _failing_pods(stuck: StuckRollout) -> list[LivePod]:
+def _failing_pods(analysis: RolloutAnalysis) -> list[LivePod]:
     """Return the pods of the snapshot that stop the rollout by not being Ready."""
-    run = stuck.worst
+    run = analysis.worst
     unready = run.world.initial.unready.failing_pods_of(run.owner)
     return run.pods_assumed_not_to_recover or [live for live in unready if live == run.stuck_pod]
 
 
-def _deletion_steps(rollout: StuckRollout) -> Iterator[ManualStep]:
+def _deletion_steps(rollout: RolloutAnalysis) -> Iterator[ManualStep]:
     """Yield how to carry out the rollout of a workload with the strategy OnDelete."""
     run = rollout.worst
     deleted_pods = (
@@ -91,11 +90,11 @@ def _deletion_steps(rollout: StuckRollout) -> Iterator[ManualStep]:
         yield step.after("until you have applied the change", delete_command([first_key]))
 
 
-def _steps_for_stuck_pod(stuck: StuckRollout) -> Iterator[ManualStep]:
+def _steps_for_stuck_pod(analysis: RolloutAnalysis) -> Iterator[ManualStep]:
     """Yield advice for a rollout that no simulated change lets continue."""
-    if dead_nodes := stuck.worst.on_dead_nodes:
+    if dead_nodes := analysis.worst.on_dead_nodes:
         yield _step_for_dead_nodes(dead_nodes)
-    elif failing_pods := _failing_pods(stuck):
+    elif failing_pods := _failing_pods(analysis):
         action = f"Find out why {failing_pods[0].pod.name} is not Ready"
         yield reading_step(action, kschedx("why", failing_pods[0].key))
 

@@ -21,16 +21,16 @@ if TYPE_CHECKING:
 
 
 def _set_partition(goal: GoalSearch) -> Iterator[Proposal]:
-    stuck = goal.rollout
+    analysis = goal.rollout
     # With `pods_assumed_not_to_recover`, the rollout is stuck only on the assumption that they
     # never recover.
     if (
-        stuck is None
-        or stuck.worst.pods_assumed_not_to_recover
-        or len(stuck.worst.rollout.versions) != 1
+        analysis is None
+        or analysis.worst.pods_assumed_not_to_recover
+        or len(analysis.worst.rollout.versions) != 1
     ):
         return
-    workload = stuck.item
+    workload = analysis.first_version
     if workload.takes_partition and workload.replicas > 1:
         yield (SetPartition(key_of(workload), workload.replicas - 1),)
 

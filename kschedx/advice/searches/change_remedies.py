@@ -276,11 +276,11 @@ class ChangeSolver(Solver[ProposedEdits]):
 def solve_goal(goal: GoalSearch, review: Review) -> list[Fix]:
     """Return the candidates for one goal. Those that are harmful or not simulated come last."""
     candidates = [*_fix_without_culprits(goal, review), *_fixes_for_refused_pods(goal, review)]
-    stuck = goal.rollout
-    if stuck and stuck.run.refusals:
+    analysis = goal.rollout
+    if analysis and analysis.run.refusals:
         # The API server refuses new pods. The remedies are only asked if other pods are not Ready
         # either, and ending the refusal is not enough.
-        is_only_refused = not stuck.worst.not_ready
+        is_only_refused = not analysis.worst.not_ready
         if is_only_refused or any(fix.solves_problem for fix in candidates):
             return candidates
 

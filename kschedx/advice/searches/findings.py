@@ -41,8 +41,8 @@ from kschedx.changes.detection.facts import (
 )
 from kschedx.changes.detection.new_pods.pending import PodsWithoutNode
 from kschedx.changes.detection.result import AssessmentOptions
-from kschedx.changes.detection.rollout_result import AssessedRollout
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.detection.single_rollout import AssessedRollout
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.model.cluster.workloads.ownership import pods_of, replica_sets_of
 from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
@@ -56,7 +56,7 @@ from kschedx.rows.row import Label, Row
 
 def _search_for_rollout(facts: AssessedRollout, _: OriginCache) -> FixSearch | None:
     """Return the search for a rollout that the manifests start; None if it has no risk."""
-    result = facts.rollout.result
+    result = facts.result
     if not result.assessment.risks:
         return None
     search = ChangeSearch.of_change(result, wants_all=False)
@@ -131,7 +131,7 @@ def _search_for_stuck_rollout(applied: SimulatedApply, target: Target) -> FixSea
     simulated = rollout.simulate()
     if simulated.succeeds:
         return None
-    goal = GoalSearch.of_rollout(StuckRollout(simulated))
+    goal = GoalSearch.of_rollout(RolloutAnalysis.of_run(simulated))
     return ChangeSearch.of_goal(replace(goal, wants_all=False))
 
 

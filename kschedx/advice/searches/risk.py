@@ -141,20 +141,20 @@ class ChangeSearch(FixSearch):
         """Return what the search finds for one goal, with the steps that are not simulated."""
         self._searched_goals.append(goal)
         solved = solve_goal(goal, review)
-        stuck = goal.rollout
+        analysis = goal.rollout
         allowed = [_in_context(fix, goal) for fix in solved if not fix.veto]
         allowed = [fix.with_rows(*repeated_gap_rows(goal)) for fix in allowed]
-        if stuck is not None and goal.risk.code is not RiskCode.HELD:
+        if analysis is not None and goal.risk.code is not RiskCode.HELD:
             allowed += (_in_context(fix, goal) for fix in pass_dead_nodes(goal))
-            allowed += advice_for_rollout(stuck, [fix for fix in solved if not fix.veto])
+            allowed += advice_for_rollout(analysis, [fix for fix in solved if not fix.veto])
             rollouts = self.result.rollouts if self.result else ()
             # Only a rollout that has already begun in the cluster can be rolled back.
             can_roll_back = any(
-                rollout.stuck is stuck and rollout.is_under_way and rollout.run_with_undo.undo
+                rollout is analysis and rollout.is_under_way and rollout.run_with_undo.undo
                 for rollout in rollouts
             )
             if can_roll_back:
-                allowed += rollback_for_stuck_rollout(stuck)
+                allowed += rollback_for_stuck_rollout(analysis)
         return [
             *advice_for_drain(goal, allowed),
             *(_as_warning(fix, goal) for fix in solved if fix.veto),
@@ -166,7 +166,7 @@ class ChangeSearch(FixSearch):
             return
         if self.risk is result.assessment.risks[0]:
             if result.rollouts:
-                yield from steps_to_continue_rollout(result.rollouts[0].stuck)
+                yield from steps_to_continue_rollout(result.rollouts[0])
             if result.drain and not result.drain.blockers:
                 yield from last_resort_fixes(result.drain.worst, result.drain.run)
         yield from advice_for_failure(self.risk, result.worst)
@@ -271,12 +271,12 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[GoalSearch]:
     for rollout in result.rollouts:
         if rollout.outcome.finding:
             run = rollout.worst.scenario.whole(rollout.worst)
-            yield make_goal(result.risks_of(rollout.worst.owner)[0], run, rollout=rollout.stuck)
+            yield make_goal(result.risks_of(rollout.worst.owner)[0], run, rollout=rollout)
     is_drain_stuck = drain and drain.outcome.finding
     if is_drain_stuck or any(rollout.outcome.finding for rollout in result.rollouts):
         return
 
-    held = [rollout for rollout in result.rollouts if is_held_by_partition(rollout.stuck)]
+    held = [rollout for rollout in result.rollouts if is_held_by_partition(rollout)]
     for position, risk in enumerate(risks):
         for rollout in held:
             is_its_hold = risk.code is RiskCode.HELD and risk.part == rollout.worst.owner
@@ -285,7 +285,7 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[GoalSearch]:
             worse_risks = risks[:position]
             if is_its_hold and all(is_gap_of_held_workload(worse, risk) for worse in worse_risks):
                 run = rollout.worst.scenario.whole(rollout.worst)
-                yield make_goal(risk, run, rollout=rollout.stuck)
+                yield make_goal(risk, run, rollout=rollout)
         # The outage of a webhook names no workload, but the goal finds the one that serves it.
         has_owner = risk.workload is not None or risk.code is RiskCode.OUTAGE
         # Other risks with an origin get their fixes from the origin's problem instead.

@@ -14,7 +14,7 @@ from kschedx.advice.wording.joint_fixes import with_result_row, with_words_of_pa
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.detection.runs import drain_in
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.rows.outcomes import both_or_all
 from kschedx.rows.row import Label, Row
@@ -63,12 +63,12 @@ def _has_same_cause(goal: GoalSearch, other: GoalSearch) -> bool:
     return come_from_cluster and drain_in(goal.run) is None
 
 
-def _cause_key(stuck: StuckRollout) -> tuple[object, ...]:
+def _cause_key(analysis: RolloutAnalysis) -> tuple[object, ...]:
     """Return a key for why a rollout is stuck: the codes of its diagnosis and its refusals."""
     diagnosis_code = (
-        stuck.pending_investigation.diagnosis.code if stuck.pending_investigation else None
+        analysis.pending_investigation.diagnosis.code if analysis.pending_investigation else None
     )
-    return diagnosis_code, *(refusal.code for refusal in stuck.run.refusals)
+    return diagnosis_code, *(refusal.code for refusal in analysis.run.refusals)
 
 
 def joint_fix(fix: Fix, parts: Sequence[Fix], tried: SimulatedEdits) -> Fix:

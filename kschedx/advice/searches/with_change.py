@@ -56,7 +56,7 @@ from kschedx.base.record import cached_property, replace
 from kschedx.base.words import join_names
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.drain.damage import long_grace_period_rows
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.input.repository.plain_values import ABSENT, patched_addresses, value_in
 from kschedx.model.api.json_patch import Operation
@@ -290,8 +290,8 @@ class WithChange(FixContext):
 
         The keys name the groups' controllers. The mapping is empty for other workloads.
         """
-        stuck = self.tried.goal.rollout
-        return _edited_pod_groups(stuck, self._edits) if stuck else {}
+        analysis = self.tried.goal.rollout
+        return _edited_pod_groups(analysis, self._edits) if analysis else {}
 
     @cached_property
     def _pod(self) -> Pod:
@@ -299,9 +299,9 @@ class WithChange(FixContext):
         goal = self.tried.goal
         if goal.blockers is not None:
             return goal.blockers.stuck.blocked[0].pod.pod
-        if (stuck := goal.rollout) is None:
+        if (analysis := goal.rollout) is None:
             return goal.pod(self.tried.owner)
-        return next(iter(self._pod_groups.values()), None) or _pod_for_steps(stuck, self._edits)
+        return next(iter(self._pod_groups.values()), None) or _pod_for_steps(analysis, self._edits)
 
     @property
     def _corrects_change(self) -> bool:
@@ -354,7 +354,7 @@ class WithChange(FixContext):
         goal = self.tried.goal
         if goal.drain is not None:
             return scope_for(self._pod, goal.cluster, "", baseline=_drain_baseline(tried))
-        if (stuck := goal.rollout) is None:
+        if (analysis := goal.rollout) is None:
             is_written = tried.owner in goal.run.world.subjects
             return scope_for(self._pod, self._cluster, "", is_new_pod=is_written)
         return scope_for(
@@ -364,8 +364,8 @@ class WithChange(FixContext):
             baseline=goal.without_edits.outcome,
             changes_several_sets=len(self._pod_groups) > 1,
             corrects_planned_change=self._corrects_change
-            and bool(stuck.worst.item.named_pods)
-            and stuck.changes_workload,
+            and bool(analysis.worst.item.named_pods)
+            and analysis.changes_workload,
         )
 
     def _steps(self) -> tuple[Step, ...]:
@@ -534,24 +534,24 @@ def _in_working_order(fix: Fix) -> Fix:
     return fix.with_steps(sorted(fix.steps, key=rank))
 
 
-def _pod_for_steps(stuck: StuckRollout, edits: Edits) -> Pod:
+def _pod_for_steps(analysis: RolloutAnalysis, edits: Edits) -> Pod:
     """Return the pod of a stuck rollout from which the steps of the edits are derived.
 
-    That is `stuck.pod`, unless only a new pod from the template has the fields that are edited.
+    That is `analysis.pod`, unless only a new pod from the template has the fields that are edited.
     """
-    item = stuck.worst.rollout.versions[-1]
-    live = stuck.worst.stuck_pod
-    if live is None or _edits_change_pod(edits, stuck.pod):
-        return stuck.pod
+    item = analysis.worst.rollout.versions[-1]
+    live = analysis.worst.stuck_pod
+    if live is None or _edits_change_pod(edits, analysis.pod):
+        return analysis.pod
     new_pod = pod_from_template(
         item.for_pod(live.pod).template, item, item.name, live.pod.labels, ""
     )
-    return new_pod if _edits_change_pod(edits, new_pod) else stuck.pod
+    return new_pod if _edits_change_pod(edits, new_pod) else analysis.pod
 
 
-def _edited_pod_groups(stuck: StuckRollout, edits: Edits) -> dict[str, Pod]:
+def _edited_pod_groups(analysis: RolloutAnalysis, edits: Edits) -> dict[str, Pod]:
     """Return one pod of each group of an operator's pods that the edits change, by controller."""
-    item = stuck.worst.rollout.versions[-1]
+    item = analysis.worst.rollout.versions[-1]
     pod_by_controller = dict[str, Pod]()
     for named in item.named_pods:
         pod = pod_from_template(named.template, item, item.name, {}, "")

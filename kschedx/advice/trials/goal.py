@@ -47,9 +47,9 @@ from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.missing_pods import why_undecided
 from kschedx.changes.scenarios.pending_pod import evidence_of, with_autoscaler
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.description import workload_outcome
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutOutcome
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.risk import Risk, RiskCode, origin_of
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.investigation import Investigation, investigate
@@ -96,10 +96,10 @@ class GoalSearch(RiskOfChange):
     """The cache of `simulate`, by the edits, their workload and `is_for_one_workload`."""
 
     @classmethod
-    def of_rollout(cls, stuck: StuckRollout) -> GoalSearch:
+    def of_rollout(cls, analysis: RolloutAnalysis) -> GoalSearch:
         """Return the goal that a stuck rollout completes."""
-        risk = stuck_workload_risk(stuck.worst.owner)
-        return cls(risk, stuck.worst, AssessmentOptions(looks_ahead=False), rollout=stuck)
+        risk = stuck_workload_risk(analysis.worst.owner)
+        return cls(risk, analysis.worst, AssessmentOptions(looks_ahead=False), rollout=analysis)
 
     @cached_property
     def investigation(self) -> Investigation | None:
@@ -269,12 +269,12 @@ class SimulatedEdits(Record, dict=True):
         return self.proposed.owner or self.goal.owner
 
     @cached_property
-    def rollout(self) -> StuckRollout | None:
-        """The run of the rollout that the goal is to complete; None for any other goal."""
+    def rollout(self) -> RolloutAnalysis | None:
+        """The analysis of the rollout that the goal is to complete; None for any other goal."""
         if self.goal.rollout is None or not self.proposed.edits:
             return self.goal.rollout
         rollout = rollouts_in(self.run).get(self.goal.owner)
-        return StuckRollout(rollout) if rollout else None
+        return RolloutAnalysis.of_run(rollout) if rollout else None
 
     @cached_property
     def drain(self) -> SimulatedMaintenance | None:

@@ -17,7 +17,7 @@ from kschedx.base.record import Record, cached_property
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.detection.runs import as_script_run, drain_in
 from kschedx.changes.scenarios.drain.variants import Blockers
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.verdicts.risk import Risk
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -52,7 +52,7 @@ class RiskOfChange(Record, dict=True):
     """The options with which the change was assessed for risks."""
     known_risks: Sequence[Risk] = ()
     """All risks that the change has without a fix."""
-    rollout: StuckRollout | None = None
+    rollout: RolloutAnalysis | None = None
     """The stuck rollout, if that is the risk."""
     drain: DrainAnalysis | None = None
     """The stuck drain, if that is the risk."""

@@ -1,7 +1,6 @@
 """Turns one risk of the user's change into a `Problem`.
 
-`stuck.worst` is the run of a stuck rollout with the worst order of events, and `thieves` are other
-pods that take the room which the rollout frees.
+The `thieves` of a rollout are other pods that take the room which it frees.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ from kschedx.advice.problem import Problem, UserChange
 from kschedx.advice.trials.risk_of_change import RiskOfChange
 from kschedx.base.record import replace
 from kschedx.changes.detection.detectors.availability import preemptors_of
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.diagnosis.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.history.culprit import Culprit
 from kschedx.diagnosis.investigation import Investigation
@@ -51,26 +50,26 @@ def problem_of_risk(
         ),
         exceeds_quota=any(isinstance(refusal, QuotaRefusal) for refusal in refusals),
     )
-    stuck = goal.rollout
-    if stuck is None:
+    analysis = goal.rollout
+    if analysis is None:
         # A victim of preemption may rightly need a higher priority. Leaving out its pod keeps
         # the rules about a pod's priority from dropping that fix.
         is_victim = bool(preemptors_of(goal.owner, goal.run.world))
         return replace(problem, pod=None) if is_victim else problem
-    pending = stuck.worst.stuck_pod
+    pending = analysis.worst.stuck_pod
     return replace(
         problem,
-        pod=pending.pod if pending else stuck.pod,
-        culprit=_culprit_of(stuck),
-        waits_for_old_pods=bool(stuck.worst.old_pods) and not stuck.run.thieves,
+        pod=pending.pod if pending else analysis.pod,
+        culprit=_culprit_of(analysis),
+        waits_for_old_pods=bool(analysis.worst.old_pods) and not analysis.run.thieves,
     )
 
 
-def _culprit_of(stuck: StuckRollout) -> Culprit | None:
+def _culprit_of(analysis: RolloutAnalysis) -> Culprit | None:
     """Blame the other pods that take the room which the rollout frees; None if none does."""
-    cluster = stuck.cluster
-    store = stuck.worst.world.store
-    keys = (competitor.pod for competitor in stuck.run.thieves)
+    cluster = analysis.cluster
+    store = analysis.worst.world.store
+    keys = (competitor.pod for competitor in analysis.run.thieves)
     competitors = [live.pod for live in store.pods.with_keys(keys)]
     if not competitors:
         return None

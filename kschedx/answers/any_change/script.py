@@ -17,10 +17,9 @@ from kschedx.answers.nodes.drain import DrainPlan, drain_report, drain_with_fixe
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.rollouts.upgrade import (
+    RolloutReporter,
     UpgradeOptions,
     describe_timing,
-    rollout_report,
-    rollout_with_fixes,
 )
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
@@ -84,7 +83,8 @@ def try_script(
         waits = any(isinstance(command, WaitFor) for command in commands)
         if outcome is ChangeOutcome.COMPLETES and not (waits or result.effects):
             outcome = ChangeOutcome.NO_EFFECT
-    rollout = rollout_report(result, setup, options) if result.rollouts else None
+    reporter = RolloutReporter(result, setup, options) if result.rollouts else None
+    rollout = reporter.report() if reporter else None
     plan = DrainPlan(timing=options.timing, fixes=options.fixes)
     drain = drain_report(result, setup, plan) if result.drain else None
     broken = broken_workloads(result, run)
@@ -131,7 +131,7 @@ def try_script(
         blamed=fixes.blamed,
         fixes=fixes.items,
         rejected_fixes=fixes.rejected,
-        rollout=rollout and rollout_with_fixes(rollout, result, fixes, options),
+        rollout=reporter.report(fixes) if reporter else None,
         drain=drain and drain_with_fixes(drain, result, fixes),
     )
 

@@ -18,12 +18,12 @@ from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
-from kschedx.base.record import field, replace
+from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods
 from kschedx.changes.detection.if_harmless import answer_outlook
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
-from kschedx.changes.detection.rollout_result import RolloutResult
+from kschedx.changes.detection.single_rollout import rollout_cause, rollout_effects
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.assumptions import (
     assumption_on_grace_period,
@@ -35,7 +35,12 @@ from kschedx.changes.scenarios.rollout.change import (
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.policies import compare_policies
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.scenarios.rollout.report import (
+    KeyEvent,
+    PolicyOutcome,
+    RolloutOutcome,
+    RolloutRun,
+)
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
@@ -75,6 +80,8 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
     """The rows on side effects of the change, such as deleted objects, and on what is unknown."""
     assumptions: tuple[str, ...] = ()
     """Further assumptions about the change. Text output shows them only with --details."""
+    shown_name: ObjectName | None = None
+    """The name to report the workload under, such as an operator's resource; None for its own."""
     fixes: bool = True
     """Whether to search for fixes."""
     all_fixes: bool = True
@@ -131,7 +138,8 @@ def simulate_upgrade(
         if control_plane
         else assess_with_pod_metrics(assess_in, snapshot, setup)
     )
-    report = rollout_report(result, setup, options)
+    reporter = RolloutReporter(result, setup, options)
+    report = reporter.report()
     if not options.fixes:
         return report
     # If the rollout may stop, the search for fixes can add rows, so only the verdict is final.
@@ -139,94 +147,133 @@ def simulate_upgrade(
     options.on_settled(report, Settled.VERDICT if may_add_rows else Settled.ROWS)
     fixes = search_change_fixes(result, wants_all=options.all_fixes)
     fixes = fixes.with_diffs_of(manifests_in(options.writes))
-    return rollout_with_fixes(report, result, fixes, options)
+    return reporter.report(fixes)
 
 
-def rollout_report(result: ChangeResult, setup: Setup, options: UpgradeOptions) -> RolloutReport:
-    """Return the report on the worst simulated run of the rollout in `result`, without fixes."""
-    rollout = RolloutResult(result)
-    analysis = rollout.analysis
-    worst = rollout.worst
-    simulated = analysis.worst
-    stuck = analysis.stuck
-    old_workload = analysis.stored
-    snapshot = simulated.rollout.snapshot
-    scheduler = analysis.scheduler
-    return RolloutReport(
-        assessment=result.assessment,
-        prediction=analysis.prediction(result.effects),
-        cause=rollout.cause,
-        symptom=rollout.summary.symptom,
-        rows=card_rows_with_grace_periods(result, *shared_rows(options, snapshot, setup)),
-        outlook=answer_outlook(result) if options.with_outlook else "",
-        is_ok_but_for_doubts=result.is_ok_but_for_doubts,
-        effects=rollout.effects,
-        under_way=analysis.is_under_way,
-        needs_recovery=rollout.needs_recovery,
-        waits_outside=rollout.waits_outside,
-        key_events=DeadlockCause(simulated, worst, stuck.new_pod).key_events(),
-        workload=ObjectName.of(simulated.item),
-        change=differences(old_workload, simulated.item) if old_workload else ("new",),
-        replicas=simulated.wanted,
-        strategy=simulated.item.strategy_summary,
-        controller_basis=simulated.controller.basis,
-        written_from_source=simulated.controller.untested_features,
-        scheduler=scheduler.name,
-        version_assumed=setup.version_assumed and scheduler is setup.scheduler,
-        outcome=rollout.outcome,
-        worst=worst,
-        best=describe(analysis.best) if analysis.differs_between_runs else None,
-        search=result.search,
-        new_pod=stuck.new_pod,
-        new_pods=analysis.arrivals,
-        long_grace=any(assumption_on_grace_period(simulated)),
-        assumptions=tuple(_describe_assumptions(analysis, setup, options)),
-    )
+class RolloutReporter(Record, dict=True):
+    """Writes the report on the worst simulated run of the rollout in `result`.
 
-
-def rollout_with_fixes(
-    report: RolloutReport, result: ChangeResult, fixes: ChangeFixes, options: UpgradeOptions
-) -> RolloutReport:
-    """Return a copy of the report that has the fixes, and the course of the rollout with each.
-
-    If the rollout may get stuck and there is no fix, the report suggests a kubectl command with
-    which the user can investigate.
+    A terminal gets the report twice, before and after the search for fixes. So the parts that take
+    further simulations or replays are cached.
     """
-    analysis = result.rollouts[0]
-    stuck = analysis.stuck
-    # This run stands in for the fixes that have no simulation of their own. `waits_outside` means
-    # that the rollout waits for something that is not simulated.
-    default_run = describe(analysis.after_wait) if report.waits_outside else stuck.run
-    runs = tuple(fixes.runs.get(fix.edits, default_run) for fix in fixes.items)
-    report = replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected, with_fixes=runs)
-    if fixes.later_obstacle:
-        report = replace(report, rows=in_label_order((*report.rows, fixes.later_obstacle)))
-    may_get_stuck = report.outcome.finding
-    if not may_get_stuck:
-        return report
 
-    ends_with_unscheduled_pod = not all(pod.node for pod in stuck.worst.not_ready)
-    current_pods = pods_of(stuck.cluster.snapshot, analysis.stored or stuck.item)
-    already_pending: list[str] = []
-    if ends_with_unscheduled_pod:
-        already_pending = [pod.key for pod in current_pods if pod.key in stuck.cluster.waiting]
+    result: ChangeResult
+    setup: Setup
+    options: UpgradeOptions
 
-    get_arguments = ("pods", "-n", report.workload.namespace, "-o", "wide")
+    def report(self, fixes: ChangeFixes | None = None) -> RolloutReport:
+        """Return the report. `fixes` is None if they have not been searched for."""
+        result = self.result
+        analysis = result.rollout
+        simulated = analysis.worst
+        old_workload = analysis.stored
+        scheduler = analysis.scheduler
+        # These are the fixes for getting stuck, which the report says more about than about others.
+        against_deadlock = fixes if analysis.outcome.finding else None
+        return RolloutReport(
+            assessment=result.assessment,
+            prediction=analysis.prediction(result.effects),
+            cause=rollout_cause(result),
+            symptom=result.summaries[simulated.owner].symptom,
+            rows=self._rows_with(fixes.later_obstacle if fixes else None),
+            outlook=self._outlook,
+            is_ok_but_for_doubts=result.is_ok_but_for_doubts,
+            effects=rollout_effects(result),
+            under_way=analysis.is_under_way,
+            needs_recovery=analysis.needs_recovery,
+            waits_outside=analysis.waits_outside,
+            key_events=self._key_events,
+            workload=self.options.shown_name or ObjectName.of(simulated.item),
+            change=differences(old_workload, simulated.item) if old_workload else ("new",),
+            replicas=simulated.wanted,
+            strategy=simulated.item.strategy_summary,
+            controller_basis=simulated.controller.basis,
+            written_from_source=simulated.controller.untested_features,
+            scheduler=scheduler.name,
+            version_assumed=self.setup.version_assumed and scheduler is self.setup.scheduler,
+            outcome=analysis.outcome,
+            worst=result.described_rollout,
+            best=self._best_run,
+            search=result.search,
+            new_pod=analysis.new_pod,
+            new_pods=analysis.arrivals,
+            long_grace=any(assumption_on_grace_period(simulated)),
+            assumptions=self._assumptions,
+            fixes=fixes.items if fixes else (),
+            rejected_fixes=fixes.rejected if fixes else (),
+            with_fixes=_runs_with_fixes(analysis, fixes) if fixes else (),
+            searched=against_deadlock is not None,
+            check=_check_without_fix(analysis, against_deadlock) if against_deadlock else (),
+            already_pending=_already_pending_pod(analysis) if against_deadlock else "",
+            avoid=against_deadlock.avoid if against_deadlock else (),
+            failed_edits=against_deadlock.failed if against_deadlock else (),
+            policies=self._compare_policies() if against_deadlock else (),
+        )
+
+    @cached_property
+    def _rows(self) -> tuple[Row, ...]:
+        snapshot = self.result.rollout.worst.rollout.snapshot
+        rows = shared_rows(self.options, snapshot, self.setup)
+        return card_rows_with_grace_periods(self.result, *rows)
+
+    def _rows_with(self, later_obstacle: Row | None) -> tuple[Row, ...]:
+        return in_label_order((*self._rows, later_obstacle)) if later_obstacle else self._rows
+
+    @cached_property
+    def _outlook(self) -> str:
+        return answer_outlook(self.result) if self.options.with_outlook else ""
+
+    @cached_property
+    def _key_events(self) -> tuple[KeyEvent, ...]:
+        analysis = self.result.rollout
+        cause = DeadlockCause(analysis.worst, self.result.described_rollout, analysis.new_pod)
+        return cause.key_events()
+
+    @cached_property
+    def _best_run(self) -> RolloutRun | None:
+        analysis = self.result.rollout
+        return describe(analysis.best) if analysis.differs_between_runs else None
+
+    @cached_property
+    def _assumptions(self) -> tuple[str, ...]:
+        return tuple(_describe_assumptions(self.result.rollout, self.setup, self.options))
+
+    def _compare_policies(self) -> tuple[PolicyOutcome, ...]:
+        """Return the outcome with each hypothetical scheduler, if that is wanted and can differ."""
+        analysis = self.result.rollout
+        is_wanted = self.options.policies and self.options.all_fixes
+        uses_main_scheduler = analysis.scheduler is analysis.worst.world.scheduler
+        if is_wanted and uses_main_scheduler and not analysis.needs_recovery:
+            return compare_policies(analysis)
+        return ()
+
+
+def _runs_with_fixes(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[RolloutRun, ...]:
+    """Return the course of the rollout with each fix."""
+    # This run stands in for the fixes that have no simulation of their own.
+    default_run = describe(analysis.after_wait) if analysis.waits_outside else analysis.run
+    return tuple(fixes.runs.get(fix.edits, default_run) for fix in fixes.items)
+
+
+def _check_without_fix(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[Row, ...]:
+    """Return the rows with a command that lets the user investigate, if there is no fix."""
+    get_arguments = ("pods", "-n", analysis.worst.item.namespace, "-o", "wide")
     check = checks.get(
         *get_arguments, look_for="the nodes of the old pods, and any that is not Ready"
     )
-    uses_main_scheduler = analysis.scheduler is stuck.worst.world.scheduler
-    can_compare_policies = uses_main_scheduler and not report.needs_recovery
-    compares_policies = options.policies and options.all_fixes and can_compare_policies
-    return replace(
-        report,
-        searched=True,
-        check=fixes.with_check_if_empty(check).check,
-        already_pending=min(already_pending, default=""),
-        avoid=fixes.avoid,
-        failed_edits=fixes.failed,
-        policies=compare_policies(stuck, report.outcome) if compares_policies else (),
-    )
+    return fixes.with_check_if_empty(check).check
+
+
+def _already_pending_pod(analysis: RolloutAnalysis) -> str:
+    """Return the key of a pod of the workload that waits for a node even before the rollout.
+
+    The result is empty if there is none, or if the rollout does not end with a pod without a node.
+    """
+    if all(pod.node for pod in analysis.worst.not_ready):
+        return ""
+    cluster = analysis.cluster
+    current_pods = pods_of(cluster.snapshot, analysis.stored or analysis.first_version)
+    return min((pod.key for pod in current_pods if pod.key in cluster.waiting), default="")
 
 
 def shared_rows(options: UpgradeOptions, snapshot: Snapshot, setup: Setup) -> tuple[Row, ...]:

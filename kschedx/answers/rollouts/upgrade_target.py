@@ -52,7 +52,6 @@ from kschedx.model.snapshot.kinds import (
     parse_kind,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.settled import Settled
 from kschedx.output.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, derive_operator_workloads
@@ -363,12 +362,7 @@ def _simulate_operated(
         if owner_kind and not owner_kind.scales_down and item.replicas < operated.item.replicas:
             return report_not_simulated(setup, [operated.name], NO_SCALE_DOWN)
         item = apply_requested_change(item, replace(change, replicas=None), snapshot)
-
-    def on_settled(report: RolloutReport, settled: Settled) -> None:
-        options.on_settled(replace(report, workload=operated.name), settled)
-
-    report = simulate_upgrade(snapshot, [item], setup, replace(options, on_settled=on_settled))
-    return replace(report, workload=operated.name)
+    return simulate_upgrade(snapshot, [item], setup, replace(options, shown_name=operated.name))
 
 
 def simulate_change(

@@ -14,7 +14,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.detectors.stuck import risk_of_later_obstacle
 from kschedx.changes.detection.failed_starts import start_topic
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.detection.rollout_result import AssessedRollout
+from kschedx.changes.detection.single_rollout import AssessedRollout
 from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler, with_scale_ups
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, RiskTopic
@@ -247,10 +247,10 @@ class _PlannedPods(Record, dict=True):
         """The stuck rollout that the risk is about; None for any other risk."""
         facts = self.risk.origin.facts if self.risk.origin else None
         is_assessed_apart = isinstance(facts, AssessedRollout)
-        result = facts.rollout.result if isinstance(facts, AssessedRollout) else self.result
+        result = facts.result if isinstance(facts, AssessedRollout) else self.result
         if self.risk.code is not RiskCode.STUCK or not (is_assessed_apart or self.risk.part):
             return None
-        return next((each.stuck.worst for each in result.rollouts if each.name == self.name), None)
+        return next((each.worst for each in result.rollouts if each.name == self.name), None)
 
     @property
     def _world(self) -> World:

@@ -21,7 +21,7 @@ from kschedx.changes.detection.next_runs import NextRuns
 from kschedx.changes.detection.on_delete import OnDeleteReplacements
 from kschedx.changes.detection.runs import as_script_run, rollouts_in
 from kschedx.changes.scenarios.drain.report import DrainSummary
-from kschedx.changes.scenarios.rollout.report import Search
+from kschedx.changes.scenarios.rollout.report import RolloutRun, Search
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -153,6 +153,16 @@ class ChangeResult(Record, dict=True):
     def worst(self) -> Simulated:
         """The first run that does not succeed, or else the first run."""
         return next((run for run in self.runs if not run.succeeds), self.runs[0])
+
+    @property
+    def rollout(self) -> RolloutAnalysis:
+        """The rollout with the worst outcome. Use this only if the change has a rollout."""
+        return self.rollouts[0]
+
+    @property
+    def described_rollout(self) -> RolloutRun:
+        """The worst run of `rollout`, including its rollback if the options ask for that."""
+        return self.rollout.run_with_undo if self.options.undo else self.rollout.reported_run
 
     @property
     def world(self) -> World:

@@ -23,7 +23,7 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.field_path import Where
 
 if TYPE_CHECKING:
-    from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
 RETENTION_POLICY: Final = "persistentVolumeClaimRetentionPolicy"
 
@@ -55,8 +55,8 @@ class FaultLocation(Record, dict=True):
             return True
         return any(
             isinstance(refusal, SecurityRefusal)
-            for stuck in self._rollouts_at_risk()
-            for refusal in stuck.run.refusals
+            for analysis in self._rollouts_at_risk()
+            for refusal in analysis.run.refusals
         )
 
     @cached_property
@@ -119,10 +119,10 @@ class FaultLocation(Record, dict=True):
     def _refused_objects(self) -> list[ObjectName]:
         return [name for name, _ in self.issue.refused] if isinstance(self.issue, Risk) else []
 
-    def _rollouts_at_risk(self) -> Iterator["StuckRollout"]:
+    def _rollouts_at_risk(self) -> Iterator["RolloutAnalysis"]:
         for rollout in self.result.rollouts:
             if rollout.name in self.issue.objects:
-                yield rollout.stuck
+                yield rollout
 
     @cached_property
     def _suspect_fields(self) -> list[SuspectField]:
@@ -139,12 +139,13 @@ class FaultLocation(Record, dict=True):
             for write in command.end.request.refused_writes:
                 if write.name in self._refused_objects:
                     fields += suspects.fields_for_invalid(write.refusals[0])
-        for stuck in self._rollouts_at_risk():
-            for refusal in stuck.run.refusals:
+        for analysis in self._rollouts_at_risk():
+            for refusal in analysis.run.refusals:
                 fields += suspects.fields_for_refusal(refusal)
-            if stuck.pending_investigation:
+            if analysis.pending_investigation:
                 fields += suspects.fields_for_diagnosis(
-                    stuck.pending_investigation.diagnosis, stuck.pending_investigation.evidence
+                    analysis.pending_investigation.diagnosis,
+                    analysis.pending_investigation.evidence,
                 )
         return fields
 

@@ -52,9 +52,9 @@ def _build_search(goal: GoalSearch, owners: Sequence[Owner]) -> RoomSearch:
 
     def simulate(edits: Edits) -> SimulationEnding:
         tried = goal.simulate(ProposedEdits(edits))
-        stuck_rollout = tried.first_failing.rollout
+        analysis = tried.first_failing.rollout
         # The thieves are the pods that took the room which the rollout's old pods had freed.
-        thieves = stuck_rollout.run.thieves if stuck_rollout else ()
+        thieves = analysis.run.thieves if analysis else ()
         is_solved = tried.reaches_goal and not tried.pending_pods(other_owners)
         live_thieves = (tried.run.world.store.pods.get(thief.pod) for thief in thieves)
         competitor = next((live.pod for live in live_thieves if live), None)

@@ -12,7 +12,13 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME, Target
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.detection.rollout_result import AssessedRollout, RolloutResult
+from kschedx.changes.detection.single_rollout import (
+    AssessedRollout,
+    assess_alone,
+    rollout_cause,
+    rollout_rows,
+    suspected_fields,
+)
 from kschedx.changes.detection.suspects import STRATEGY
 from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
 from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
@@ -124,12 +130,11 @@ def _check_next_rollout(
 
     is_simulated = _needs_simulation(change, target, item)
     if is_simulated:
-        next_rollout = RolloutResult.assess_alone(
-            Rollout(change.plane, start.snapshot, versions), change.detect
-        )
+        next_rollout = assess_alone(Rollout(change.plane, start.snapshot, versions), change.detect)
         # A `finding` is a certain or a possible deadlock. One that `needs_recovery` comes only from
         # pods that are not Ready today.
-        gets_stuck = next_rollout.outcome.finding and not next_rollout.needs_recovery
+        analysis = next_rollout.rollout
+        gets_stuck = analysis.outcome.finding and not analysis.needs_recovery
         obstacle = _summarize_rollout(next_rollout) if gets_stuck else None
     else:  # a test of one extra pod gives the same answer faster
         obstacle = _why_no_extra_pod(start.world, change.plane.scheduler, target)
@@ -153,21 +158,19 @@ def _check_next_rollout(
     isolated = None
     if change.options.max_explained_losses:  # off while a fix is tested, which needs no cause
         rollout = Rollout(change.plane, _without_other_workloads(start, target.owner), versions)
-        isolated = RolloutResult.assess_alone(
-            rollout, change.detect, undo=is_apply and change.options.undo
-        )
-    if isolated and isolated.outcome is RolloutOutcome.DEADLOCK and not was_stuck:
+        isolated = assess_alone(rollout, change.detect, undo=is_apply and change.options.undo)
+    if isolated and isolated.rollout.outcome is RolloutOutcome.DEADLOCK and not was_stuck:
         topic = RiskTopic.NEVER_ROLLS
         headline = f"no later rollout of {name} could complete"
     else:
         topic = RiskTopic.MAY_STOP
         headline = f"in today's cluster, the next rollout of {name} would get stuck"
-    if isolated and isolated.outcome.finding:
+    if isolated and isolated.rollout.outcome.finding:
         outlook = "A rollout would get stuck even without the other workloads."
         origin = replace(
             _build_origin(name, headline, _summarize_rollout(isolated), outlook),
             facts=AssessedRollout(isolated) if is_apply else None,
-            suspects=isolated.suspects(item),
+            suspects=suspected_fields(isolated.rollout, item),
             has_assumptions=True,
         )
     else:
@@ -261,9 +264,7 @@ def _check_against_quotas(change: ChangeResult, target: Target) -> Iterator[Risk
     is_apply = change.placement is not None
     # The facts serve the search for fixes. `max_explained_losses` is 0 while a fix is tested.
     if is_apply and change.options.max_explained_losses:
-        origin = replace(
-            origin, facts=AssessedRollout(RolloutResult.assess_alone(rollout, change.detect))
-        )
+        origin = replace(origin, facts=AssessedRollout(assess_alone(rollout, change.detect)))
     yield Risk.of(RiskCode.NO_ROLLOUT, RiskTopic.MAY_STOP, origin)
 
 
@@ -304,10 +305,10 @@ def _build_origin(name: ObjectName, headline: str, why: Summary, outlook: str = 
     )
 
 
-def _summarize_rollout(rollout: RolloutResult) -> Summary:
+def _summarize_rollout(result: ChangeResult) -> Summary:
     """Return why a simulated rollout gets stuck."""
-    detail = Row(Label.WHY, rollout.worst.reason, is_detail=True)
-    return Summary(rollout.cause, (*rollout.rows, detail))
+    detail = Row(Label.WHY, result.rollout.reported_run.reason, is_detail=True)
+    return Summary(rollout_cause(result), (*rollout_rows(result), detail))
 
 
 def _gets_other_additions(change: ChangeResult, target: Target) -> bool:

@@ -13,7 +13,9 @@ from kschedx.base.record import replace
 from kschedx.changes.deploy.reloads import changes_data, workloads_reloaded_by
 from kschedx.changes.deploy.target import CHANGED
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.detection.rollout_result import RolloutResult
+from kschedx.changes.detection.single_rollout import (
+    assess_alone,
+)
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.verdicts.origin import POSSIBLE_ROLLOUT
 from kschedx.changes.verdicts.risk import (
@@ -51,7 +53,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         if item.paused or (proof.proves(item) and proof.stays_up(item)):
             continue
         rollout = Rollout(change.plane, after, [with_restart_annotation(item)])
-        assessment = RolloutResult.assess_alone(rollout, change.detect).result.assessment
+        assessment = assess_alone(rollout, change.detect).assessment
         issues: list[Issue] = []
         if assessment.risks:
             issues.append(_as_possible(assessment.risks[0], condition))

@@ -55,7 +55,7 @@ def _refused_drain(change: ChangeResult) -> Iterator[Risk]:
 
 def _refused_rollouts(change: ChangeResult) -> Iterator[Risk]:
     for rollout in change.rollouts:
-        if rollout.run.is_refused:
+        if rollout.is_refused:
             owner = rollout.worst.owner
             clause = f"{rollout.subject} would be refused"
             risk = Risk(RiskCode.REFUSED, rollout.name, clause, change.summaries[owner].reason)

@@ -103,14 +103,13 @@ def _stuck_rollouts(change: ChangeResult) -> Iterator[Risk]:
             continue
         owner = rollout.worst.owner
         is_certain = rollout.outcome is RolloutOutcome.DEADLOCK
-        # `stuck.new_pod` is set if the deadlock needs a pod that arrives during the rollout.
         when = rollout.run.deadlock_point
-        if rollout.stuck.new_pod:
+        if rollout.new_pod:
             when = ", but only if a pod that does not exist yet arrives at the wrong moment"
         clause = f"{rollout.subject} {certainty_verb(is_certain=is_certain)} deadlock{when}"
         summary = change.summaries[owner]
         risk = Risk(RiskCode.STUCK, rollout.name, clause, summary.reason, is_certain, part=owner)
-        is_down = not rollout.stuck.new_pod and rollout.run.deadlocks_without_pods
+        is_down = not rollout.new_pod and rollout.run.deadlocks_without_pods
         yield replace(risk, says_is_down=is_down, shared_cause=summary.shared_cause)
 
 

@@ -72,7 +72,7 @@ _CODES_THAT_STOP_ROLLOUTS: Final = (RiskCode.STUCK, RiskCode.NO_RESTART, RiskCod
 def find_issues(change: ChangeResult) -> list[Issue]:
     """Return the risks and doubts of any change."""
     # If the API server refuses the new template, nothing rolls out, and no other risk arises.
-    if any(rollout.run.is_refused for rollout in change.rollouts):
+    if any(rollout.is_refused for rollout in change.rollouts):
         return list(refused.detect(change))
     issues = [issue for detect in DETECTORS for issue in detect(change)]
     issues = list(namespaces.mark_namespace_deletions(issues, change))

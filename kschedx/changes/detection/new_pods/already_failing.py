@@ -34,7 +34,7 @@ def find_already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
     stuck = {
         rollout.target.shown_name
         for rollout in analysis.rollouts
-        if rollout.result.outcome.may_not_finish
+        if rollout.analysis.outcome.may_not_finish
     }
     if applied.before.assumed_nodes:
         return  # without a real cluster, the existing pods are made up

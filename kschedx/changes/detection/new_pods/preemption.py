@@ -17,6 +17,7 @@ from kschedx.changes.detection.detectors.availability import (
 from kschedx.changes.detection.facts import HarmByApply
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import NewPods
+from kschedx.changes.detection.single_rollout import rollout_effects, rollout_rows
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -88,30 +89,31 @@ def preempting_rollouts(analysis: NewPodAnalysis) -> Iterator[Risk]:
     with_victims = [rollout for rollout in analysis.rollouts if rollout.has_victims]
     # Rollouts that are simulated together all see the same victims. Blame those whose own pods
     # preempt, or else the first one.
-    to_blame = [rollout for rollout in with_victims if rollout.result.preempts]
+    to_blame = [rollout for rollout in with_victims if rollout.analysis.preempts]
     if with_victims and not to_blame:
         to_blame = [with_victims[0]]
     for rollout in to_blame:
         name = rollout.target.shown_name
         result = rollout.result
         # A `finding` is a certain or a possible deadlock.
-        if result.outcome.finding:
+        if rollout.analysis.outcome.finding:
             continue  # it is reported as stuck, together with its victims
-        end_state = result.worst.end_state
+        end_state = rollout.analysis.run.end_state
+        effects = rollout_effects(result)
         naming = _naming(analysis.applied)
         origin = RiskOrigin(
             name,
-            _headline(f"the rollout of {name}", end_state, result.effects, naming),
+            _headline(f"the rollout of {name}", end_state, effects, naming),
             "its new pods find no free room, and have a higher priority",
-            result.rows,
+            rollout_rows(result),
             facts=rollout.facts(),
             suspects=suspects.PRIORITY_CLASS,
             amount=len(end_state.victims),
             has_assumptions=True,
-            effects=result.effects,
-            is_minor=not harmed_effects(result.effects),
+            effects=effects,
+            is_minor=not harmed_effects(effects),
         )
-        yield from caused_by_preemption(origin, result.result.assessment.risks)
+        yield from caused_by_preemption(origin, result.assessment.risks)
 
 
 def _naming(applied: SimulatedApply) -> Naming:

@@ -16,7 +16,16 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.card import outlook_of
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.failed_starts import describe_start_obstacle, start_topic
-from kschedx.changes.detection.rollout_result import AssessedRollout, RolloutResult
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.single_rollout import (
+    AssessedRollout,
+    assess_alone,
+    rollout_cause,
+    rollout_effects,
+    rollout_rows,
+    suspected_fields,
+)
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.changes.verdicts.origin import ABOUT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import (
@@ -44,9 +53,13 @@ class WrittenRollout(Record):
     """A changed workload with its simulated rollout."""
 
     target: Target
-    result: RolloutResult
+    result: ChangeResult
     is_reordered: bool = False
     """Whether the rollout has room only because the manifests are applied in their order."""
+
+    @property
+    def analysis(self) -> RolloutAnalysis:
+        return self.result.rollout
 
     def facts(self, risk: Risk | None = None) -> AssessedRollout | None:
         """Return what a search for fixes starts from; None if the rollout `is_reordered`."""
@@ -55,7 +68,7 @@ class WrittenRollout(Record):
     @property
     def has_victims(self) -> bool:
         """Whether other workloads lose pods in the simulation of this rollout."""
-        return any(effect.is_bystander for effect in self.result.effects)
+        return any(effect.is_bystander for effect in rollout_effects(self.result))
 
     def origin(self, headline: str, about: str = "") -> RiskOrigin:
         """Return a report on the workload with this headline, and the cause that was simulated.
@@ -66,9 +79,9 @@ class WrittenRollout(Record):
         return RiskOrigin(
             self.target.shown_name,
             headline,
-            result.cause,
-            result.rows,
-            outlook_of(result.result),
+            rollout_cause(result),
+            rollout_rows(result),
+            outlook_of(result),
             about=about,
             has_assumptions=True,
         )
@@ -76,25 +89,24 @@ class WrittenRollout(Record):
     def issues(self) -> Iterator[Issue]:
         """Yield the rollout's risks and doubts. The module `preemption` reports its victims."""
         name = self.target.shown_name
-        result = self.result
-        if result.outcome.finding:
+        if self.analysis.outcome.finding:
             yield from self._deadlock_risks()
-        elif result.waits_outside:  # for example for the analysis of a canary
+        elif self.analysis.waits_outside:  # for example for the analysis of a canary
             origin = self.origin(f"the rollout of {name} would be held", "wait")
             outlook = f"{origin.outlook} Whether that happens is not checked."
             yield Doubt.of(replace(origin, outlook=outlook, facts=self.facts()))
-        elif result.outcome is RolloutOutcome.NOT_CHECKED:
+        elif self.analysis.outcome is RolloutOutcome.NOT_CHECKED:
             origin = self.origin(f"the rollout of {name} is not checked", ABOUT_ROLLOUT)
-            why = Row(Label.WHY, result.worst.reason, is_detail=True)
+            why = Row(Label.WHY, self.analysis.reported_run.reason, is_detail=True)
             yield Doubt.of(replace(origin, rows=(*origin.rows, why)))
-        if not (result.outcome.finding or self.has_victims):
+        if not (self.analysis.outcome.finding or self.has_victims):
             yield from self._other_issues()
 
     def _deadlock_risks(self) -> Iterator[Risk]:
         """Return all risks of a stuck rollout. Their origin is the deadlock or a failed start."""
         target = self.target
         result = self.result
-        rows = [*result.rows, *_detail_rows(result.worst)]
+        rows = [*rollout_rows(result), *_detail_rows(result.described_rollout)]
         # The annotation lists changed fields that scheduling ignores, such as env.
         if fields := target.template.metadata.annotations.get(CHANGED_FIELDS_ANNOTATION):
             rows.append(Row(Label.NOTE, f"it rolls out only because its template changes {fields}"))
@@ -102,14 +114,16 @@ class WrittenRollout(Record):
             self.origin(deadlock_clause(target.shown_name, result)),
             rows=tuple(rows),
             facts=self.facts(),
-            suspects=result.suspects(target.item),
-            blames_other_object=bool(result.worst.refusals),
-            effects=result.effects,
+            suspects=suspected_fields(self.analysis, target.item),
+            blames_other_object=bool(self.analysis.run.refusals),
+            effects=rollout_effects(result),
         )
         topic = (
-            RiskTopic.DEADLOCK if result.outcome is RolloutOutcome.DEADLOCK else RiskTopic.MAY_STOP
+            RiskTopic.DEADLOCK
+            if self.analysis.outcome is RolloutOutcome.DEADLOCK
+            else RiskTopic.MAY_STOP
         )
-        run = result.analysis.worst
+        run = self.analysis.worst
         if run.capacity_if_too_small is not None:  # even empty nodes would hold only that many pods
             excess = run.wanted - run.capacity_if_too_small
             origin = replace(origin, suspects=suspects.replica_fields(run.wanted), amount=excess)
@@ -119,14 +133,14 @@ class WrittenRollout(Record):
             failed_start = describe_start_obstacle(target.shown_name, obstacle)
             topic = start_topic(obstacle)
             origin = replace(failed_start, outlook=origin.outlook, effects=origin.effects)
-        return (risk.caused_by(topic, origin) for risk in result.result.assessment.risks)
+        return (risk.caused_by(topic, origin) for risk in result.assessment.risks)
 
     def _other_issues(self) -> Iterator[Issue]:
         """Yield the issues of a rollout that neither gets stuck nor preempts, such as an outage."""
         name = self.target.shown_name
         result = self.result
-        assessment = result.result.assessment
-        for issue in result.result.issues:
+        assessment = result.assessment
+        for issue in result.issues:
             if isinstance(issue, Risk) and issue.origin:
                 yield issue
         # Rollouts that are simulated together all see each other's risks.
@@ -136,15 +150,16 @@ class WrittenRollout(Record):
             facts = self.facts(risk) if risk is own_risks[0] else None
             if not risk.origin:
                 yield attribute_to_object(risk, name, facts)
-        if result.outcome is not RolloutOutcome.NOT_CHECKED:  # `issues` has a doubt for that case
+        # For a rollout that is not checked, `issues` has a doubt already.
+        if self.analysis.outcome is not RolloutOutcome.NOT_CHECKED:
             for doubt in assessment.doubts:
                 yield attribute_to_object(doubt, name)
 
 
-def deadlock_clause(name: ObjectName, result: RolloutResult) -> str:
+def deadlock_clause(name: ObjectName, result: ChangeResult) -> str:
     """Return how a rollout gets stuck, such as "the rollout of Deployment a/b may deadlock"."""
-    verb = certainty_verb(is_certain=result.outcome is RolloutOutcome.DEADLOCK)
-    return f"the rollout of {name} {verb} deadlock{result.worst.deadlock_point}"
+    verb = certainty_verb(is_certain=result.rollout.outcome is RolloutOutcome.DEADLOCK)
+    return f"the rollout of {name} {verb} deadlock{result.rollout.run.deadlock_point}"
 
 
 def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterator[WrittenRollout]:
@@ -173,11 +188,11 @@ def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterat
         needs_manifest_order = bool(applied.plan.pruned) and _surges_with_disk(applied, target)
         if needs_manifest_order:
             rollout = _in_manifest_order(applied, rollout)
-        result = RolloutResult.assess_alone(
+        result = assess_alone(
             rollout, find_issues, target.dip, undo=undo, new_pods=applied.tests_arriving_pods
         )
         reordered = None
-        if result.outcome.finding and not needs_manifest_order:
+        if result.rollout.outcome.finding and not needs_manifest_order:
             reordered = _unstuck_in_manifest_order(applied, target, rollout)
         yield WrittenRollout(target, reordered or result, is_reordered=reordered is not None)
 
@@ -194,7 +209,7 @@ def refused_rollout_risks(applied: SimulatedApply, obstacles: Iterable[Obstacle]
     for target in applied.targets:
         if target.change == CHANGED and target.shown_name in first_refusal and target.rollable:
             rollout = Rollout(applied.control_plane, applied.after, [target.rollable])
-            for risk in RolloutResult.assess_alone(rollout, find_issues).result.assessment.risks:
+            for risk in assess_alone(rollout, find_issues).assessment.risks:
                 # Only a risk about a loss of Ready pods has an effect.
                 if risk.effect and risk.workload == target.shown_name:
                     yield risk.caused_by(RiskTopic.POD_REFUSED, first_refusal[target.shown_name])
@@ -213,7 +228,7 @@ def unusual_start_risks(applied: SimulatedApply) -> Iterator[Issue]:
         if not (item.paused or is_gated or applied.may_miss_deadline(item)):
             continue
         rollout = Rollout(applied.control_plane, applied.with_non_workloads, [item], also=(item,))
-        for risk in RolloutResult.assess_alone(rollout, find_issues).result.assessment.risks:
+        for risk in assess_alone(rollout, find_issues).assessment.risks:
             # The analysis of new pods reports stuck pods, unless a scheduling gate holds them.
             if risk.code is RiskCode.STUCK and not is_gated:
                 continue
@@ -248,7 +263,7 @@ def _in_manifest_order(applied: SimulatedApply, rollout: Rollout) -> Rollout:
 
 def _unstuck_in_manifest_order(
     applied: SimulatedApply, target: Target, rollout: Rollout
-) -> RolloutResult | None:
+) -> ChangeResult | None:
     """Return the rollout of `target` with the manifests applied in order, if it then has room.
 
     The simulation in `applied` does not show this, because it creates all new pods before any
@@ -260,10 +275,10 @@ def _unstuck_in_manifest_order(
         return None  # no workload is created or scaled up after this one, so the order is no help
     if any(other.is_bare_pod for other in in_order):
         return None  # a `Rollout` can apply only workloads, and would miss that pod
-    result = RolloutResult.assess_alone(_in_manifest_order(applied, rollout), find_issues)
-    fits = result.outcome is RolloutOutcome.COMPLETES or result.waits_outside
+    result = assess_alone(_in_manifest_order(applied, rollout), find_issues)
+    fits = result.rollout.outcome is RolloutOutcome.COMPLETES or result.rollout.waits_outside
     # `displaced` are the pods of other workloads that ran before, and are Pending in the end.
-    return result if fits and not result.worst.displaced else None
+    return result if fits and not result.rollout.run.displaced else None
 
 
 def _detail_rows(run: RolloutRun) -> Iterator[Row]:

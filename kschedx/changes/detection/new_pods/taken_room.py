@@ -14,7 +14,8 @@ from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.rollouts import deadlock_clause
-from kschedx.changes.detection.rollout_result import RolloutResult
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.single_rollout import assess_alone
 from kschedx.changes.scenarios.rollout.change import rollables
 from kschedx.changes.scenarios.rollout.report import Competitor, RolloutOutcome
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -31,29 +32,29 @@ def taken_room_risks(analysis: NewPodAnalysis) -> Iterator[Risk]:
     stuck_rollouts = [
         (rollout.target.shown_name, rollout.result)
         for rollout in analysis.rollouts
-        if rollout.result.outcome.finding
+        if rollout.analysis.outcome.finding
     ]
     stuck_rollouts += _stopped_running_rollouts(applied)
     for rolling, result in stuck_rollouts:
         for origin in _workloads_taking_room(applied, rolling, result):
             # The risk is still the deadlock of the rollout. Only its origin is the other workload.
-            rollout_risks = result.result.risks_of(Owner(*rolling.parts))
+            rollout_risks = result.risks_of(Owner(*rolling.parts))
             yield rollout_risks[0].caused_by(RiskTopic.TAKES_ROOM, origin)
 
 
 def _workloads_taking_room(
-    applied: SimulatedApply, rolling: ObjectName, result: RolloutResult
+    applied: SimulatedApply, rolling: ObjectName, result: ChangeResult
 ) -> Iterator[RiskOrigin]:
     """Report the workloads in the manifests whose pods took capacity that a rollout had freed.
 
     `rolling` is the workload that rolls out, and `result` is its simulated rollout.
     """
     by_workload: dict[ObjectName, list[Competitor]] = {}
-    for competitor in result.worst.thieves:
+    for competitor in result.rollout.run.thieves:
         target = applied.targets_by_pod.get(competitor.pod)
         if target is not None and target.shown_name != rolling:
             by_workload.setdefault(target.shown_name, []).append(competitor)
-    verb = "would" if result.outcome is RolloutOutcome.DEADLOCK else "may"
+    verb = "would" if result.rollout.outcome is RolloutOutcome.DEADLOCK else "may"
     for name, competitors in by_workload.items():
         nodes = join_few_names(sorted({pod.node for pod in competitors}))
         pods = inflect(len(competitors), "its pod gets", f"{len(competitors)} of its pods each get")
@@ -71,7 +72,7 @@ def _workloads_taking_room(
 
 def _stopped_running_rollouts(
     applied: SimulatedApply,
-) -> Iterator[tuple[ObjectName, RolloutResult]]:
+) -> Iterator[tuple[ObjectName, ChangeResult]]:
     """Yield the rollouts that are already in progress and get stuck because of the manifests.
 
     In each of them, a new Pending pod takes the capacity that the rollout frees.
@@ -83,11 +84,12 @@ def _stopped_running_rollouts(
         if not item.is_rolling_out or Owner.of(item) in in_manifests:
             continue
         rollout = Rollout(applied.control_plane, applied.after, [item])
-        result = RolloutResult.assess_alone(rollout, find_issues)
-        if not result.outcome.finding:
+        result = assess_alone(rollout, find_issues)
+        if not result.rollout.outcome.finding:
             continue
-        if not any(competitor.pod in applied.targets_by_pod for competitor in result.worst.thieves):
+        competitors = result.rollout.run.thieves
+        if not any(competitor.pod in applied.targets_by_pod for competitor in competitors):
             continue
         without_manifests = replace(rollout, snapshot=applied.before)
-        if not RolloutResult.assess_alone(without_manifests, find_issues).outcome.finding:
+        if not assess_alone(without_manifests, find_issues).rollout.outcome.finding:
             yield ObjectName.of(item), result

@@ -250,7 +250,9 @@ def _missing_facts(analysis: NewPodAnalysis) -> Iterator[tuple[ObjectName, str]]
     applied = analysis.applied
     stuck = {pending.target.shown_name for pending in analysis.new_pods.pending}
     stuck.update(
-        rollout.target.shown_name for rollout in analysis.rollouts if rollout.result.outcome.finding
+        rollout.target.shown_name
+        for rollout in analysis.rollouts
+        if rollout.analysis.outcome.finding
     )
     admission = Admission(applied.with_non_workloads, applied.control_plane.server)
     for target in (*applied.new_or_scaled, *applied.changed):

@@ -7,14 +7,16 @@ that gets stuck in one run and completes in another is "at risk".
 """
 
 from collections.abc import Sequence
-from typing import Self
+from typing import TYPE_CHECKING, Self
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count
+from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler
 from kschedx.changes.scenarios.rollout.assumptions import (
     assumption_on_grace_period,
     deciding_assumptions,
 )
+from kschedx.changes.scenarios.rollout.blame import with_tested_blame
 from kschedx.changes.scenarios.rollout.change import (
     RESTARTED,
     ROLLBACK,
@@ -22,15 +24,21 @@ from kschedx.changes.scenarios.rollout.change import (
     differences,
     is_under_way,
 )
+from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods, search_blocking_pod
-from kschedx.changes.scenarios.rollout.report import ArrivalSearch, RolloutOutcome, RolloutRun
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.scenarios.rollout.report import (
+    ArrivalSearch,
+    NewPod,
+    RolloutOutcome,
+    RolloutRun,
+)
 from kschedx.changes.scenarios.rollout.summary import (
     RolloutSummarizer,
     event_counts,
     not_checked_summary,
     why_without_pods,
 )
+from kschedx.changes.scenarios.rollout.undo import simulate_undo
 from kschedx.changes.scenarios.summary import Summary, assumption_row
 from kschedx.changes.verdicts.risk import Doubt
 from kschedx.diagnosis.remark import ignored_fields_sentence
@@ -41,34 +49,48 @@ from kschedx.model.cluster.admission.pod_creation import invalid_resources
 from kschedx.model.cluster.clock import Seconds, format_rounded
 from kschedx.model.cluster.mutations.addition import describe_additions
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import is_custom_workload
+from kschedx.model.cluster.workloads.ownership import Owner, is_custom_workload
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.change import waits_for_deletion
+from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.new_pod_doubts import mark_uncertain_new_pods
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.unready_pods import Recovery
 
+if TYPE_CHECKING:
+    from kschedx.diagnosis.investigation import Investigation
+
 
 class RolloutAnalysis(Record, dict=True):
     """The analysis of one workload's rollout, which may be one step of a larger change."""
 
-    stuck: StuckRollout
-    """The worst run, with the means to examine it. Despite the name, it completes if all do."""
+    worst: SimulatedRollout
+    """A run that gets stuck, if there is one; otherwise a run that succeeds."""
     best: SimulatedRollout
     """A run that succeeds, if there is one; otherwise a run that gets stuck."""
     after_wait: SimulatedRollout
     """The worst run if every wait of the controller, such as for a hook, ends at once.
 
-    In `stuck`, such a wait never ends.
+    In `worst`, such a wait never ends.
     """
+    new_pod: NewPod | None = None
+    """The hypothetical new pod that blocks the rollout in `worst`; None if there is none."""
     arrivals: ArrivalSearch | None = None
     """The search for a newly created pod that would block the rollout; None if not searched."""
     replicas_drop: bool = False
     """Whether applying the change lowers the replicas, until an autoscaler raises them again."""
+    tests_blame: bool = False
+    """Whether `run` blames competitors only after a test, which costs further simulations."""
+
+    @classmethod
+    def of_run(cls, run: SimulatedRollout) -> Self:
+        """Analyse a single run without any further simulation, as is enough to test a fix."""
+        return cls(worst=run, best=run, after_wait=run)
 
     @classmethod
     def of(
@@ -106,30 +128,75 @@ class RolloutAnalysis(Record, dict=True):
         if with_new_pods and worst.succeeds and not worst.world.not_checked:
             candidates = extra_pods(rollout.control_plane, rollout.snapshot)
             arrivals, new_pod, worst = search_blocking_pod(worst, candidates)
-        stuck = StuckRollout(worst.with_permanent_wait(), new_pod, tests_blame=True)
-        return cls(stuck, best, after_wait=worst, arrivals=arrivals, replicas_drop=dip is not None)
+        return cls(
+            worst=worst.with_permanent_wait(),
+            best=best,
+            after_wait=worst,
+            new_pod=new_pod,
+            arrivals=arrivals,
+            replicas_drop=dip is not None,
+            tests_blame=True,
+        )
+
+    @cached_property
+    def pending_investigation(self) -> "Investigation | None":
+        """The analysis of why a new pod stays Pending; None if no new pod does."""
+        from kschedx.diagnosis.investigation import investigate
+
+        live = self.worst.stuck_pod
+        if live is None or live.node or live not in self.worst.new_pods:
+            return None
+        return investigate(evidence_with_autoscaler(self.worst.world, live))
 
     @property
-    def worst(self) -> SimulatedRollout:
-        return self.stuck.worst
+    def first_version(self) -> Rollable:
+        """The first version of the workload that is applied."""
+        return self.worst.rollout.versions[0]
+
+    @property
+    def cluster(self) -> ClusterView:
+        """The cluster before the rollout."""
+        return self.worst.world.initial.cluster
+
+    @property
+    def pod(self) -> Pod:
+        """A pod made from the template of the last version that is applied."""
+        item = self.worst.rollout.versions[-1]
+        return pod_from_template(item.template, item, item.name, {}, "")
+
+    @property
+    def changes_workload(self) -> bool:
+        """Whether the rollout creates or changes the workload, and does not just restart it."""
+        stored = as_rollable(self.worst.world.initial.store.workloads.get(self.worst.owner))
+        return stored is None or differences(stored, self.worst.item) not in ((), (RESTARTED,))
+
+    def belongs_to_workload(self, owner: Owner | None) -> bool:
+        """Return whether `owner` is the workload that rolls out, or one of its ReplicaSets."""
+        return owner in self.worst.world.store.with_replica_sets(self.worst.owner)
 
     @property
     def stored(self) -> Rollable | None:
         """The workload before the change; None if the change creates it."""
         item = as_rollable(self.worst.world.initial.store.workloads.get(self.worst.owner))
-        return item and self.stuck.item.comparable_stored_version(item)
+        return item and self.first_version.comparable_stored_version(item)
 
     @property
     def scheduler(self) -> Scheduler:
         """The model of the scheduler that is responsible for the workload's new pods."""
-        return self.worst.rollout.control_plane.scheduler_for(self.stuck.pod)
+        return self.worst.rollout.control_plane.scheduler_for(self.pod)
 
     @cached_property
     def run(self) -> RolloutRun:
-        """The report of the worst run."""
-        run = self.stuck.run
+        """The description of `worst`, as it was simulated."""
+        run = describe(self.worst)
+        return with_tested_blame(self.worst, run) if self.tests_blame else run
+
+    @cached_property
+    def reported_run(self) -> RolloutRun:
+        """`run` as an answer reports it, which allows for what the simulation leaves out."""
+        run = self.run
         # The run proves nothing if the pods depend on scheduler plugins that kschedx lacks.
-        if plugins := self.scheduler.not_modelled(self.stuck.cluster.view(self.stuck.pod)):
+        if plugins := self.scheduler.not_modelled(self.cluster.view(self.pod)):
             return replace(
                 run,
                 outcome=RolloutOutcome.NOT_CHECKED,
@@ -138,32 +205,57 @@ class RolloutAnalysis(Record, dict=True):
                 not_modelled=tuple(plugins),
             )
         # A `finding` is a certain or a possible deadlock. Here it comes from a refused template.
-        if run.outcome.finding and has_invalid_template(self.stuck.item):
+        if run.outcome.finding and has_invalid_template(self.first_version):
             return replace(run, is_refused=True, timeline=())
         return run
 
     @cached_property
     def run_with_undo(self) -> RolloutRun:
-        """`run`, with the simulated result of a rollback if the rollout gets stuck."""
+        """`reported_run`, with the simulated result of a rollback if the rollout gets stuck."""
         if (
-            not self.stuck.run.outcome.may_not_finish
+            not self.run.outcome.may_not_finish
             or self.worst.pods_assumed_not_to_recover
-            or self.run.is_refused
+            or self.is_refused
         ):
-            return self.run
-        return replace(self.run, undo=self.stuck.simulate_undo(self.stored or self.stuck.item))
+            return self.reported_run
+        return replace(
+            self.reported_run, undo=simulate_undo(self.worst, self.stored or self.first_version)
+        )
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether the API server refuses the template itself, so that nothing rolls out."""
+        return self.reported_run.is_refused
 
     @property
     def differs_between_runs(self) -> bool:
         """Whether the rollout gets stuck in one run, and completes in another."""
-        return self.worst.succeeds != self.best.succeeds and not self.run.not_modelled
+        return self.worst.succeeds != self.best.succeeds and not self.reported_run.not_modelled
 
     @property
     def outcome(self) -> RolloutOutcome:
-        """The outcome over all runs."""
-        if self.run.outcome is RolloutOutcome.DEADLOCK and self.differs_between_runs:
+        """The outcome over all runs. A template that the API server refuses counts as stuck."""
+        if self.is_refused:
+            return RolloutOutcome.DEADLOCK
+        if self.reported_run.outcome is RolloutOutcome.DEADLOCK and self.differs_between_runs:
             return RolloutOutcome.AT_RISK
-        return self.run.outcome
+        return self.reported_run.outcome
+
+    @property
+    def needs_recovery(self) -> bool:
+        """Whether the rollout stops only if pods that are not Ready now do not recover."""
+        return bool(self.worst.pods_assumed_not_to_recover)
+
+    @property
+    def waits_outside(self) -> bool:
+        """Whether the rollout waits for something that is not simulated, such as a hook."""
+        return self.outcome is RolloutOutcome.HELD and self.worst.permanent_wait is not None
+
+    @property
+    def preempts(self) -> bool:
+        """Whether a pod of the workload preempts other pods in the worst run."""
+        run = self.worst
+        return any(event.code == "preempts" and event.workload == run.owner for event in run.events)
 
     @property
     def name(self) -> ObjectName:
@@ -190,7 +282,7 @@ class RolloutAnalysis(Record, dict=True):
     def doubt(self) -> Doubt | None:
         """The reason why the outcome of the rollout is not known; None if it is known."""
         is_unknown = self.outcome is RolloutOutcome.NOT_CHECKED
-        return not_checked_summary(self.worst, self.run).as_doubt if is_unknown else None
+        return not_checked_summary(self.worst, self.reported_run).as_doubt if is_unknown else None
 
     @property
     def is_under_way(self) -> bool:
@@ -228,7 +320,7 @@ class RolloutAnalysis(Record, dict=True):
         """Clauses on the assumptions that could change the outcome."""
         clauses = list(deciding_assumptions(self.worst, self.outcome))
         clauses += describe_additions([self.admitted_pod], assumed=True)
-        if ignored_fields := self.scheduler.unknown_fields(self.stuck.cluster.view(self.stuck.pod)):
+        if ignored_fields := self.scheduler.unknown_fields(self.cluster.view(self.pod)):
             clauses.append(ignored_fields_sentence(self.scheduler.name, ignored_fields))
         return tuple(clauses)
 
@@ -237,9 +329,9 @@ class RolloutAnalysis(Record, dict=True):
 
         `effects` say what the whole change does to the Ready pods of each workload.
         """
-        run = self.run_with_undo if with_undo else self.run
+        run = self.run_with_undo if with_undo else self.reported_run
         summarizer = RolloutSummarizer(
-            self.worst, run, self.outcome, effects, self.stuck.new_pod, self.replicas_drop
+            self.worst, run, self.outcome, effects, self.new_pod, self.replicas_drop
         )
         summary = summarizer.summary()
         if run.is_refused:
@@ -262,7 +354,9 @@ class RolloutAnalysis(Record, dict=True):
 
     def prediction(self, effects: Sequence[Effect]) -> str:
         """Return a clause such as "... would complete in about 2m", for a rollout without risk."""
-        if self.stored and not (differences(self.stored, self.worst.item) or self.run.timeline):
+        if self.stored and not (
+            differences(self.stored, self.worst.item) or self.reported_run.timeline
+        ):
             return f"{self.worst.owner} has nothing to roll out"
         clause = f"{self.subject} would complete"
         if seconds := self.predicted_seconds:

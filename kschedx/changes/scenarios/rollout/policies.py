@@ -11,12 +11,14 @@ reserved until its replacement has a node.
 from typing import ClassVar
 
 from kschedx.base.record import replace
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutOutcome
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import owner_of
 from kschedx.replay.simulate.controllers.statefulset import stateful_set_revisions
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.world import SchedulingPolicy, World
 
 
@@ -71,21 +73,36 @@ def _reservation_key(live: LivePod) -> str:
     return f"{live.key} (reserved)"
 
 
-def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
+def compare_policies(analysis: RolloutAnalysis) -> tuple[PolicyOutcome, ...]:
     """Return the rollout's outcome under the real scheduler, and under each proposed policy.
 
     `outcome` is the one under the real scheduler, over all orders of events.
     """
-    results = [PolicyOutcome("today", outcome, stuck.run.how_it_ends)]
-    item = stuck.item
+    results = [PolicyOutcome("today", analysis.outcome, analysis.run.how_it_ends)]
+    item = analysis.first_version
     # An operator's resource or a LeaderWorkerSet only runs its pods through StatefulSets.
     is_stateful_set = item.has_ordinals and not (item.members or item.name_label)
     for policy in (Hold(), Reserve()):
         if not is_stateful_set:
             results.append(PolicyOutcome(policy.name, None, "only for StatefulSets"))
             continue
-        run = stuck.with_policy(policy).run
+        run = describe(_simulate_with_policy(analysis.worst, policy))
         # One stuck run cannot tell a deadlock from a risk, so the real outcome is kept.
-        policy_outcome = outcome if run.outcome is RolloutOutcome.DEADLOCK else run.outcome
+        is_stuck = run.outcome is RolloutOutcome.DEADLOCK
+        policy_outcome = analysis.outcome if is_stuck else run.outcome
         results.append(PolicyOutcome(policy.name, policy_outcome, run.how_it_ends))
     return tuple(results)
+
+
+def _simulate_with_policy(run: SimulatedRollout, policy: SchedulingPolicy) -> SimulatedRollout:
+    """Simulate the rollout of `run` again with a changed scheduler.
+
+    The same order of events is tried first. If the rollout then succeeds, the least favourable
+    order is returned instead.
+    """
+    rollout = replace(run.rollout, policy=policy)
+    choices = run.choices
+    simulated = rollout.simulate(choices.repeat())
+    if simulated.succeeds and not choices.least_favourable:
+        simulated = rollout.simulate()
+    return simulated
