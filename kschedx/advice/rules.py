@@ -157,7 +157,7 @@ def _works_around_mistake(candidate: Fix, problem: Problem, others: Sequence[Fix
     for other in others:
         is_correction = (
             other.solves_problem
-            and other.edits[0].corrects_misspelling
+            and any(edit.corrects_misspelling for edit in other.edits)
             and not corrects_mistake(other)
         )
         if not is_correction:
