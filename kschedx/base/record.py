@@ -1,7 +1,7 @@
 """`Record`, the base class of kschedx's own immutable data classes.
 
-This module also exports the helpers that go with it. `field` and `replace` work like their
-namesakes in `dataclasses`, and `cached_property` like the one in `functools`.
+This module also exports the helpers that go with it. `astuple`, `field` and `replace` work like
+their namesakes in `dataclasses`, and `cached_property` like the one in `functools`.
 """
 
 import functools
@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, dataclass_transform
 
 import msgspec
 from msgspec import field as field
+from msgspec.structs import astuple as astuple
 from msgspec.structs import replace as replace
 
 if TYPE_CHECKING or sys.version_info >= (3, 12):

@@ -247,7 +247,9 @@ class _ValueSearch(Record, dict=True):
             for write in end.request.refused_writes:
                 # `meant` is the path at which the refused field probably belongs.
                 paths = (
-                    path_from_segments(refusal.meant) for refusal in write.refusals if refusal.meant
+                    path_from_segments(refusal.meant)
+                    for refusal in write.validation.refusals
+                    if refusal.meant
                 )
                 intended_paths.update(paths)
         return any(

@@ -44,7 +44,7 @@ from kschedx.input.files.manifests import parse_manifests
 from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
-from kschedx.replay.apiserver.write import Write, manifests_in
+from kschedx.replay.apiserver.write import Deleted, Write, manifests_in
 from kschedx.rows.row import Label, Row
 
 _QUICK_OPTIONS: Final = {"order": "worst", "new_pods": False}
@@ -145,11 +145,15 @@ def _workarounds(run: SimulatedScript) -> Iterator[Fix]:
     end = next((end for end in run.ends if end.request.refused_writes), None)
     if end is None:
         return
-    refusals = (refusal for write in end.request.refused_writes for refusal in write.refusals)
+    refusals = (
+        refusal for write in end.request.refused_writes for refusal in write.validation.refusals
+    )
     if not any(refusal.has_workaround for refusal in refusals):
         return
 
-    items = [_manifest_of(write) for write in end.request.sent_writes if not write.is_deletion]
+    items = [
+        _manifest_of(write) for write in end.request.sent_writes if not isinstance(write, Deleted)
+    ]
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": items}, default=str)
     plane = run.scenario.control_plane
     earlier_ends = takewhile(lambda other: other is not end, run.ends)
@@ -175,5 +179,5 @@ def _workarounds(run: SimulatedScript) -> Iterator[Fix]:
 
 def _manifest_of(write: Write) -> dict[str, Any]:
     """Return the object as it is sent, with the namespace that the command gives it."""
-    document = (write.named and write.named.manifest) or write.after or {}
+    document = (write.named and write.named.manifest) or write.after.document
     return dict(with_field(document, ("metadata", "namespace"), write.name.namespace or None))

@@ -483,8 +483,8 @@ def _writes_field(write: Write, patch: Sequence[Operation]) -> bool:
     manifest = write.named and write.named.manifest
     return any(
         value_in(manifest, field) is not ABSENT
-        or value_in(write.before, field) != value_in(write.after, field)
-        for field in patched_addresses(patch, write.after)
+        or value_in(write.before.document, field) != value_in(write.after.document, field)
+        for field in patched_addresses(patch, write.after.document)
     )
 
 

@@ -113,7 +113,8 @@ class CommandsRun(Record, dict=True):
         stored = self.before.snapshot
         writes = (write for end in self.runs[0].ends for write in end.request.refused_writes)
         return any(
-            write.old or not stored.get(type(write.item), key_of(write.item)) for write in writes
+            write.before.typed or not stored.get(type(write.item), key_of(write.item))
+            for write in writes
         )
 
     @property
@@ -121,7 +122,7 @@ class CommandsRun(Record, dict=True):
         """Whether all commands run, and the simulations cover all that they do to pods."""
         run = self.runs[0]
         # The next run of a CronJob comes after the problem at hand.
-        later = (write.new for write in run.deferred.values())
+        later = (write.after.typed for write in run.deferred.values())
         is_all_simulated = all(
             isinstance(item, PodOwner) and item.runs_on_schedule for item in later
         )

@@ -22,8 +22,9 @@ from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.dry_runs.questions import with_real_pod
 from kschedx.replay.apiserver.merging.patches import strategically_patched
+from kschedx.replay.apiserver.objects.version import Version
 from kschedx.replay.apiserver.server import Server
-from kschedx.replay.apiserver.write import Write, schema_in
+from kschedx.replay.apiserver.write import Stored, Write, schema_in
 
 
 def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequence[Write]:
@@ -40,7 +41,9 @@ def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequen
     creations = (event for event in events if event.code in ("created", "not-created"))
     owners = dict.fromkeys(event.workload for event in creations)
     workloads = (stored_workload(owner, snapshot) for owner in owners)
-    empty_writes = [Write(workload, workload) for workload in workloads if workload]
+    empty_writes = [
+        Stored(Version(workload), Version(workload)) for workload in workloads if workload
+    ]
     return [*empty_writes, *simulated.writes]
 
 
@@ -83,15 +86,16 @@ def writes_needing_pod_dry_run(writes: Sequence[Write]) -> Iterator[Write]:
         if question and question.with_pod:
             already_tested.add(write.name)
     for write in writes:
-        has_one_template = isinstance(write.new, Workload) and len(write.new.templates) == 1
+        new = write.after.typed
+        has_one_template = isinstance(new, Workload) and len(new.templates) == 1
         if has_one_template and _gets_more_pods(write) and write.name not in already_tested:
             yield write
 
 
 def _gets_more_pods(write: Write) -> bool:
     """Return whether the write is for an existing workload that creates more pods."""
-    old = write.old
-    new = write.new
+    old = write.before.typed
+    new = write.after.typed
     if not (isinstance(old, Workload) and isinstance(new, Workload)):
         return False
     # The empty writes from `writes_of_script` stand for new pods. They have no `named` object.
@@ -109,8 +113,10 @@ def required_config_objects(
     """
     names: list[tuple[str, str, str]] = []
     for write in writes:
-        old_requirements = (write.old and requirements_of(write.old, snapshot)) or ()
-        new_requirements = (write.new and requirements_of(write.new, snapshot)) or ()
+        old = write.before.typed
+        new = write.after.typed
+        old_requirements = (old and requirements_of(old, snapshot)) or ()
+        new_requirements = (new and requirements_of(new, snapshot)) or ()
         gets_pods = write.starts_rollout or write.may_hide_rollout or _gets_more_pods(write)
         for requirement in new_requirements:
             is_relevant = gets_pods or requirement not in old_requirements

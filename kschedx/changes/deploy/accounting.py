@@ -33,9 +33,10 @@ from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.merging.differences import FieldChange, differences
 from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.objects.version import NO_VERSION
 from kschedx.replay.apiserver.validation.fields import SchemaCheck
 from kschedx.replay.apiserver.validation.refusals import as_invalid
-from kschedx.replay.apiserver.write import Write, schema_in
+from kschedx.replay.apiserver.write import Stored, Validation, Write, schema_in
 
 _DEFAULT_TREATMENT_BY_ROLE: Final = {
     KindRole.SIMULATED: Treatment.SIMULATED,
@@ -126,9 +127,9 @@ class FieldTreatments(Record, dict=True):
     @cached_property
     def _schema(self) -> Schema:
         named = self.write.named
-        if named and not self.write.after:
+        if named and not self.write.after.document:
             return named.schema
-        return schema_in(self.write.after or {})
+        return schema_in(self.write.after.document)
 
     def _treatment_of_annotation(self, key: str) -> Treatment:
         """Return the treatment of a changed annotation. Most annotations have no effect."""
@@ -151,7 +152,7 @@ class FieldTreatments(Record, dict=True):
         # DEFERRED kinds get their pods later, as from an operator. Their simulation covers a new
         # object, and the known `ANNOTATIONS`.
         is_simulated = self.role is KindRole.DEFERRED and (
-            self.write.old is None or key in ANNOTATIONS
+            self.write.before.typed is None or key in ANNOTATIONS
         )
         if may_affect_pods and is_instruction and not is_simulated:
             return Treatment.UNKNOWN
@@ -232,14 +233,15 @@ def write_for_unread_object(
         changes = tuple(FieldChange(("metadata", field, key), None, new=True) for key in keys)
     else:  # a verb such as `scale`
         changes = (FieldChange(("spec",), None, new=True),)
-    return Write(None, None, named, compare=lambda: changes, problems=problems)
+    write = Stored(NO_VERSION, NO_VERSION, named, Validation(problems), compare=lambda: changes)
+    return write.unless_refused()
 
 
 def secrets_made_by_operator(write: Write) -> Iterator[ObjectName]:
     """Yield the Secret that an operator makes for a written resource, such as a Certificate."""
     kind, _, group = write.name.kind.partition(".")
-    if write.after and (path := SECRET_NAMES.get((group, kind))):
-        name = text_at(write.after, path) or write.name.name
+    if write.after.document and (path := SECRET_NAMES.get((group, kind))):
+        name = text_at(write.after.document, path) or write.name.name
         yield ObjectName("Secret", write.name.namespace, name)
 
 
@@ -250,5 +252,5 @@ def may_create_config_objects(write: Write) -> bool:
     """
     kind, _, group = write.name.kind.partition(".")
     is_custom = write.named is not None and "." in write.named.group.removesuffix(".k8s.io")
-    is_job = isinstance(write.new, Workload) and write.new.runs_to_completion
+    is_job = isinstance(write.after.typed, Workload) and write.after.typed.runs_to_completion
     return is_job or (is_custom and purpose_of(group, kind) is None)

@@ -47,7 +47,8 @@ from kschedx.model.snapshot.kinds import WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.errors import NoNamespaceError, RefusedError
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
+from kschedx.replay.apiserver.write import Deleted, Stored, Write
 
 
 class ScriptProgress(Record):
@@ -375,7 +376,7 @@ class EditObjects(ChangingCommand, kw_only=True):
         document = self.edit(server.document(item), item, server)
         document = server.corrected(named.object_name, document)
         trial = server.copy().update(item, document, self.manager)
-        if trial.problems or not only_widens_node_pool(trial):
+        if trial.validation.problems or not only_widens_node_pool(trial):
             return None
         return server.update(item, document, self.manager)
 
@@ -416,7 +417,7 @@ class StoreObjects(ChangingCommand, kw_only=True):
     items: Sequence[Object]
 
     def send(self, server: ScriptServer) -> Request:
-        return Request(writes=[Write(None, item) for item in self.items])
+        return Request(writes=[Stored(NO_VERSION, Version(item)) for item in self.items])
 
 
 class DeleteObjects(ChangingCommand, kw_only=True):
@@ -482,7 +483,9 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                 written = server.snapshot.rewritten
                 deleted.extend(other for other in written if other[:2] == (kind_name, namespace))
             request.rewritten.update(dict.fromkeys(deleted, ConfigContents(exists=False)))
-            request.config_deletions.append(Write(None, None, self._with_namespace(named, server)))
+            request.config_deletions.append(
+                Deleted(NO_VERSION, named=self._with_namespace(named, server))
+            )
         elif role is KindRole.DEFINES_KIND:
             # A CustomResourceDefinition is named PLURAL.GROUP, which also names its kind.
             request.deleted_owners.append(DeletedOwner(named.name))
@@ -495,9 +498,10 @@ class DeleteObjects(ChangingCommand, kw_only=True):
             if not self.orphans:
                 request.deleted_owners.append(DeletedOwner(kind_with_group, namespace, name))
             in_namespace = self._with_namespace(named, server)
-            known = server.known.document_of_untyped(in_namespace.object_name)
-            document = known.document if known else dict(named.manifest or {})
-            write = Write(None, None, in_namespace, document or None)
+            known = server.known.version_of_untyped(in_namespace.object_name)
+            if not known.document and named.manifest:
+                known = Version(None, dict(named.manifest), Knowledge.MANIFEST_ONLY)
+            write = Deleted(known, named=in_namespace)
             request.doubts.extend(deletion_doubts(write, server.initial))
 
     @property

@@ -55,13 +55,13 @@ def contents_after(
     `kubectl replace`, and False for an apply.
     """
     contents = _with_written_keys(write, before, replaces=replaces)
-    old_binary_keys = binary_keys_in(write.before)
-    new_binary_keys = binary_keys_in(write.after)
+    old_binary_keys = binary_keys_in(write.before.document)
+    new_binary_keys = binary_keys_in(write.after.document)
     is_new = before is not None and before.is_new
     contents = replace(contents, binary_keys=new_binary_keys, is_new=is_new)
     # A volume can use a key in binaryData, but an environment variable cannot. So a key that may
     # have moved there from `data` counts as unknown.
-    moved_keys = new_binary_keys - old_binary_keys if write.before or replaces else ()
+    moved_keys = new_binary_keys - old_binary_keys if write.before.document or replaces else ()
     if not moved_keys:
         return contents
     keys = {key: exists for key, exists in contents.keys.items() if key not in moved_keys}
@@ -75,8 +75,8 @@ def _with_written_keys(
     if write.is_fully_compared and not replaces:
         # The old version is known. Each of its keys is gone, unless the new version has it too.
         before = before or ConfigContents()
-        old_keys = dict.fromkeys(data_keys_in(write.before), False)
-        new_keys = dict.fromkeys(data_keys_in(write.after), True)
+        old_keys = dict.fromkeys(data_keys_in(write.before.document), False)
+        new_keys = dict.fromkeys(data_keys_in(write.after.document), True)
         return replace(before, keys=before.keys | old_keys | new_keys)
     manifest = write.named and write.named.manifest
     keys = dict.fromkeys(data_keys_in(manifest), True)

@@ -139,8 +139,8 @@ def role_of_write(write: Write, cluster: Snapshot) -> KindRole:
     """
     named = write.named or RequestedObject.of(write.item)
     role = role_of(named.kind, named.name)
-    document = write.after or write.before
-    if role is not KindRole.MAY_CHANGE_PODS or document is None:
+    document = write.after.document or write.before.document
+    if role is not KindRole.MAY_CHANGE_PODS or not document:
         return role
     if named.group == "admissionregistration.k8s.io":
         return role if may_intercept_pod_requests(document) else KindRole.OTHER
@@ -229,10 +229,10 @@ def is_deferred(write: Write) -> bool:
     That is so for a new job in a queue of Kueue, for a CronJob, and for the custom resource of an
     operator. Their pods are simulated after the script.
     """
-    item = write.new
+    item = write.after.typed
     if item is None or not write.changes_spec or item.metadata.controller is not None:
         return False
-    is_queued = write.old is None and QUEUE_LABEL in item.labels
+    is_queued = write.before.typed is None and QUEUE_LABEL in item.labels
     is_scheduled = isinstance(item, PodOwner) and item.runs_on_schedule
     is_operated = role_of(BY_TYPE[type(item)], item.name) is KindRole.DEFERRED
     return is_queued or is_scheduled or is_operated

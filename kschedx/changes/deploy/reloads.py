@@ -21,7 +21,7 @@ from kschedx.model.snapshot.admission.requirements import (
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.documents import metadata_of
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Stored, Write
 
 
 def changes_data(write: Write) -> bool | None:
@@ -29,11 +29,11 @@ def changes_data(write: Write) -> bool | None:
 
     Return None if that is not known, because there was no old version to compare with.
     """
-    if write.name.kind not in CONFIG_KINDS or write.refusals or write.is_deletion:
+    if write.name.kind not in CONFIG_KINDS or not isinstance(write, Stored):
         return False
-    if write.after is not None and not write.is_fully_compared:
+    if write.after.document and not write.is_fully_compared:
         return None
-    is_new = write.after is not None and write.before is None
+    is_new = write.after.document and not write.before.document
     return not is_new and any(change.path[0] in DATA_FIELDS for change in write.changes)
 
 
@@ -43,7 +43,7 @@ def workloads_reloaded_by(write: Write, cluster: Snapshot) -> list[Rollable]:
     The list is empty if the input shows that the cluster does not run Reloader.
     """
     name = write.name
-    metadata = metadata_of(write.after or {}).metadata
+    metadata = metadata_of(write.after.document).metadata
     restarted: list[Rollable] = []
     for kind in ROLLED_OUT:
         for workload in cluster.in_namespace(kind, name.namespace).values():

@@ -16,7 +16,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Refused, Write
 
 
 class DeletedOwner(Record):
@@ -49,7 +49,7 @@ class DeletedOwner(Record):
 class RefusedWriteError(RefusedError):
     """Error for an object with a field that the API server refuses."""
 
-    def __init__(self, write: Write, problem: str, hint: str | None) -> None:
+    def __init__(self, write: Refused, problem: str, hint: str | None) -> None:
         super().__init__(problem, hint)
         self.write = write
 
@@ -80,8 +80,7 @@ class Request(Record):
 
     Like that update, their deletion is simulated after the script.
     """
-    refused_writes: list[Write] = field(default_factory=list)
-    """The writes that the server has refused."""
+    refused_writes: list[Refused] = field(default_factory=list)
     supplied_pods: list[str] = field(default_factory=list)
     """The keys of the pods that have waited for a ConfigMap, Secret or key which is written."""
     rewritten: dict[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
@@ -132,13 +131,12 @@ class Request(Record):
 
         Otherwise add it to `refused_writes`, and raise RefusedWriteError for its first refusal.
         """
-        refusals = write.refusals
-        if not refusals:
+        if not isinstance(write, Refused):
             return write
         self.refused_writes.append(write)
-        refusal = refusals[0]
+        refusal = write.first_refusal
         hint = refusal.remedy.action if refusal.remedy else None
-        if refusal.needs_recreation and isinstance(write.old, Workload):
+        if refusal.needs_recreation and isinstance(write.before.typed, Workload):
             hint = None
         if hint:
             hint = hint[0].lower() + hint[1:]

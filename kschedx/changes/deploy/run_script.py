@@ -44,7 +44,7 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Deleted, Write
 from kschedx.replay.simulate.change import Action, RemoveNode, Settle, Wait
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.run import snapshot_of
@@ -119,7 +119,7 @@ class ScriptEnd(Record):
     deferred: Mapping[ObjectName, Write]
     """The writes whose pods are simulated only after the script, such as that of a CronJob.
 
-    Several writes of one object are merged, so that `old` is the version before the first.
+    Several writes of one object are merged, so that `before` is that of the first.
     """
 
 
@@ -178,7 +178,9 @@ class RunScript(Action):
         changes = request.changes
         # kubectl deletes pods one by one, so the first may be replaced before the last is deleted.
         # Both orders of events are possible, and `choose` picks one for this simulation.
-        pods_deleted = sum(write.new is None and isinstance(write.item, Pod) for write in changes)
+        pods_deleted = sum(
+            isinstance(write, Deleted) and isinstance(write.item, Pod) for write in changes
+        )
         reacts_between_writes = pods_deleted > 1 and simulation.world.choose(2) == 1
         for write in changes:
             try:
@@ -354,16 +356,17 @@ def _collect_deferred_writes(ends: Sequence[CommandEnd]) -> dict[ObjectName, Wri
         may_affect_later = any(map(_depends_on_pods, later_ends))
         for write in end.request.changes:
             earlier_write = deferred.pop(write.name, None)
-            if write.new is None or not (earlier_write or is_deferred(write)):
+            new = write.after.typed
+            if new is None or not (earlier_write or is_deferred(write)):
                 continue
             # The next run of a CronJob is always taken to come after the script.
-            is_cron_job = isinstance(write.new, PodOwner) and write.new.runs_on_schedule
+            is_cron_job = isinstance(new, PodOwner) and new.runs_on_schedule
             if may_affect_later and not is_cron_job:
                 end.request.add_doubt(
                     f"what {write.name} does to pods during the later commands is not simulated"
                 )
             elif earlier_write:
-                deferred[write.name] = replace(write, old=earlier_write.old)
+                deferred[write.name] = replace(write, before=earlier_write.before)
             else:
                 deferred[write.name] = write
     return deferred

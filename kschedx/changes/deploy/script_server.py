@@ -100,7 +100,7 @@ class ScriptServer(Server):
         """
         if (contents := self.snapshot.contents_of(kind, namespace, name)) is not None:
             return contents.exists
-        if self.known.document_of_untyped(ObjectName(kind, namespace, name)) is not None:
+        if self.known.version_of_untyped(ObjectName(kind, namespace, name)).document:
             return True
         initial_cluster = self.initial
         if kind == "ConfigMap" and f"{namespace}/{name}" in initial_cluster.other_config_maps:

@@ -38,7 +38,8 @@ from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.objects.version import NO_VERSION
+from kschedx.replay.apiserver.write import Stored, Write
 
 PARTIAL_ANNOTATION: Final = "kschedx.io/partial"
 """The annotation that marks an incomplete manifest, which has only a name and its data's keys.
@@ -98,7 +99,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
         if PARTIAL_ANNOTATION in (value_at(named.manifest, "metadata.annotations") or ()):
             # An incomplete manifest can be neither validated nor compared.
             server.known.forget(named.object_name)
-            write = Write(None, None, named, compare=lambda: ())
+            write: Write = Stored(NO_VERSION, NO_VERSION, named)
         else:
             write = request.require_accepted(self._write(named, server))
 
@@ -166,7 +167,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
         # A dry run on the real server cannot see the script's own edits, but it settles the rest.
         if write.dry_run.is_accepted:
             return
-        for port in sorted(_node_ports(write.after) - _node_ports(write.before)):
+        for port in sorted(_node_ports(write.after.document) - _node_ports(write.before.document)):
             # This is only a doubt: the cluster may have another range, which cannot be read.
             if port not in _DEFAULT_NODE_PORTS:
                 yield f"the nodePort {port} of {write.name} is outside the usual range"

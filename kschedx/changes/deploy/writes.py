@@ -5,8 +5,7 @@ next. For example, a deleted Namespace takes its workloads along, a new Horizont
 scales its workload, and a raised quota lets a controller retry its pods. An effect that is not
 simulated is noted in the command's `Request` as a doubt.
 
-The `World` is the state of the simulation, and a `LivePod` is a pod in it. In a `Write`, `old` is
-None for a creation and `new` is None for a deletion. `orphans` stands for --cascade=orphan.
+The `World` is the state of the simulation, and a `LivePod` is a pod in it.
 """
 
 from collections.abc import Callable
@@ -49,7 +48,8 @@ from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.objects.version import Version
+from kschedx.replay.apiserver.write import Deleted, Stored, Write, orphans_dependents
 from kschedx.replay.simulate.change import Apply, DeleteWorkload, MarkNew, PutNode, RemoveNode
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.controllers.persistent_volumes import (
@@ -123,21 +123,21 @@ class SimulationWriter(Record):
             self._write_pod(item, write)
         elif isinstance(item, Node):
             self._write_node(item, write)
-        elif isinstance(item, PersistentVolumeClaim) and write.old is None:
+        elif isinstance(item, PersistentVolumeClaim) and write.before.typed is None:
             self._world.create_claims([item])
             self._react_to(item)
-        elif write.new is None:
+        elif isinstance(write, Deleted):
             self._delete_other(item)
         elif item.metadata.deletion_timestamp and not item.metadata.finalizers:
             # The write removes the last finalizer of an object that is being deleted.
             self._remove_other(item)
         else:
             self._put_other(item, write)
-        if isinstance(write.new, Service):
+        if isinstance(write.after.typed, Service):
             pods = self._world.store.pods.in_namespace(item.namespace)
-            if not any(live.ready and selects(write.new, live.pod) for live in pods):
+            if not any(live.ready and selects(write.after.typed, live.pod) for live in pods):
                 self.request.services_without_pods.append(key_of(item))
-        if write.new is None and not (write.orphans or isinstance(item, Pod)):
+        if isinstance(write, Deleted) and not (orphans_dependents(write) or isinstance(item, Pod)):
             self._after_deletion(item)
 
     def apply_untracked_writes(self) -> None:
@@ -149,7 +149,7 @@ class SimulationWriter(Record):
             for item in list(world.store.workloads.values()):
                 kind = BY_TYPE.get(type(item))
                 if kind and not deleted.name and deleted.is_kind(kind.api_version, kind.kind):
-                    self._write_workload(item, Write(item, None))
+                    self._write_workload(item, Deleted(Version(item)))
         for write in filter(changes_data, self.request.untracked_writes):
             self._restart_as_reloader(write)
         if self.request.rewritten or self.request.may_gain_objects:
@@ -174,7 +174,9 @@ class SimulationWriter(Record):
         """
         world = self._world
         getting_new_pods = {
-            other.name for other in self.request.writes if other.starts_rollout or other.old is None
+            other.name
+            for other in self.request.writes
+            if other.starts_rollout or other.before.typed is None
         }
         # The workloads that the script has changed must be seen in their current versions.
         changed_workloads = filter(None, map(world.store.workloads.get, world.subjects))
@@ -183,9 +185,8 @@ class SimulationWriter(Record):
             name = ObjectName.of(item)
             owner = Owner.of(item)
             if name not in getting_new_pods and owner in world.store.workloads:
-                self._write_workload(
-                    with_restart_annotation(item), Write(item, with_restart_annotation(item))
-                )
+                restarted = with_restart_annotation(item)
+                self._write_workload(restarted, Stored(Version(item), Version(restarted)))
                 self.request.notes.append(reload_note(name, write.name))
 
     def _after_deletion(self, item: Object) -> None:
@@ -215,7 +216,7 @@ class SimulationWriter(Record):
             is_candidate = namespace in ("", owner.namespace) and owner in store.workloads
             # A ReplicaSet of a Deployment is deleted together with that parent.
             if is_candidate and not store.parent_of(owner) and is_garbage(item):
-                self.write(Write(item, None))
+                self.write(Deleted(Version(item)))
         pods = list(store.pods.in_namespace(namespace) if namespace else store.pods.values())
         for live in pods:
             if live.active and is_garbage(live.pod):
@@ -247,21 +248,22 @@ class SimulationWriter(Record):
                 "uses this template, is not simulated"
             )
 
-        if write.orphans:  # with --cascade=orphan, the pods stay
+        if orphans_dependents(write):
             if item.runs_to_completion:
                 self._release_pods(owner)
             world.forget_workload(owner)
             return
-        if write.new is None:
+        if isinstance(write, Deleted):
             self.leaving_pods.extend(world.store.pods_of_workload(owner))
             DeleteWorkload(owner).perform(self.simulation)
             return
 
-        was_resized = isinstance(write.old, Workload) and write.old.replicas != item.replicas
+        old = write.before.typed
+        was_resized = isinstance(old, Workload) and old.replicas != item.replicas
         # A simulated Job only replaces the pods that it loses, unless it is marked as new.
-        if write.old is None or (item.runs_to_completion and was_resized):
+        if old is None or (item.runs_to_completion and was_resized):
             MarkNew((owner,)).perform(self.simulation)
-        if write.old is None and item.runs_to_completion and self._may_adopt_pods(item):
+        if old is None and item.runs_to_completion and self._may_adopt_pods(item):
             self.request.add_doubt(
                 f"{owner} may adopt the pods of the old Job, which is not simulated"
             )
@@ -292,28 +294,29 @@ class SimulationWriter(Record):
         )
 
     def _write_node(self, node: Node, write: Write) -> None:
-        if write.new is None and _KARPENTER_FINALIZER in node.metadata.finalizers:
+        if isinstance(write, Deleted) and _KARPENTER_FINALIZER in node.metadata.finalizers:
             self.leaving_nodes.append(node.name)
             return
-        if write.new is None:
+        if isinstance(write, Deleted):
             RemoveNode(node.name).perform(self.simulation)
             if is_control_plane(node):  # etcd may lose its quorum, or the last API server may go
                 stop_without_majority(self._world)
             return
-        put_node_action(node, write.old).perform(self.simulation)
+        put_node_action(node, write.before.typed).perform(self.simulation)
 
     def _write_pod(self, pod: Pod, write: Write) -> None:
         world = self._world
         live = world.store.pods.get(pod.key)
         original = world.initial.store.pods.get(pod.key)
         is_unowned_and_waiting = live is not None and not (live.owner or live.node)
-        if live and is_unowned_and_waiting and original and original.owner and write.new is None:
+        is_deletion = isinstance(write, Deleted)
+        if live and is_unowned_and_waiting and original and original.owner and is_deletion:
             # The waiting pod of a deleted Job is no loss of its own, so it counts for that Job.
             self._delete_pod(world.update_pod(live, live.pod, owner=original.owner))
             return
         if pod.metadata.controller is None:
             self._add_subject(Owner(BARE_POD, pod.namespace, pod.name))
-        if write.old is None:
+        if write.before.typed is None:
             pod = world.admission.admit_pod(pod)
             if refusal := world.admission.refusal(world.views.of(pod), None):
                 problem = f"the API server refuses Pod {pod.key}: {refusal.message}"
@@ -321,7 +324,7 @@ class SimulationWriter(Record):
             # A pod with a nodeName bypasses the scheduler. The None says that it has no owner.
             if pod.spec.node_name or not world.create(pod, None):
                 self.request.add_doubt(f"the creation of pod {pod.key} is not simulated")
-        elif live is not None and write.new is None:
+        elif live is not None and is_deletion:
             self._delete_pod(live)
         elif live is not None:
             self._update_pod(live, pod)
@@ -359,7 +362,7 @@ class SimulationWriter(Record):
         if isinstance(item, PodDisruptionBudget):
             self.simulation.disruption.update_namespace(item.namespace, [item])
             return
-        if isinstance(item, PersistentVolume) and write.old is None:
+        if isinstance(item, PersistentVolume) and write.before.typed is None:
             item = replace(item, status=PersistentVolumeStatus(phase="Available"))
         world.set_objects([item])
         if isinstance(item, StorageClass):
@@ -370,7 +373,8 @@ class SimulationWriter(Record):
         if isinstance(item, HorizontalPodAutoscaler):
             scaled = self._scaled_into_limits(item)
             if scaled is not None:
-                self._write_workload(scaled, Write(world.store.workloads[Owner.of(scaled)], scaled))
+                unscaled = world.store.workloads[Owner.of(scaled)]
+                self._write_workload(scaled, Stored(Version(unscaled), Version(scaled)))
 
     def _bind_claims_of_class(self, item: StorageClass) -> None:
         """Give a written StorageClass to the claims that have waited for it, and bind them."""

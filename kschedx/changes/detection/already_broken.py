@@ -39,7 +39,7 @@ def broken_workloads(result: ChangeResult, script: SimulatedScript) -> tuple[Bro
     A workload is left out if a risk says that it gets stuck, or if its fate is not known.
     """
     world = script.world
-    written = (Owner.of(write.old) for write in script.writes if write.old)
+    written = (Owner.of(write.before.typed) for write in script.writes if write.before.typed)
     touched = {*(effect.owner for effect in result.effects), *world.watched, *written}
     touched -= {*result.rolled_out_later}
     troubled = [

@@ -24,7 +24,7 @@ from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.merging.differences import FieldChange
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Stored, Write
 
 _ABOVE_POD_FIELDS: Final = frozenset(
     {"spec", "template", "jobTemplate", "containers", "initContainers", "resources"}
@@ -45,15 +45,15 @@ def assumptions_of(
     fields: dict[ObjectName, dict[str, None]] = {}  # each value is an ordered set of field names
     versions = {ObjectName.of(new): (old, new) for old, new in written}
     for write in writes:
-        if write.is_deletion or write.refusals:
+        if not isinstance(write, Stored):
             continue
         assumed = FieldTreatments(write, before).changes_with_treatment(Treatment.ASSUMED)
         if _is_known_change(write, before):
             fields.setdefault(write.name, {}).update(dict.fromkeys(map(_field_name, assumed)))
-        if isinstance(write.new, PodOwner | Pod):
+        if isinstance(write.after.typed, PodOwner | Pod):
             # Of an object that is written several times, compare the first and the last version.
-            oldest = versions[write.name][0] if write.name in versions else write.old
-            versions[write.name] = oldest, write.new
+            oldest = versions[write.name][0] if write.name in versions else write.before.typed
+            versions[write.name] = oldest, write.after.typed
     assumptions = []
     for name in dict.fromkeys((*versions, *fields)):
         assumption = _assumption_about(
@@ -69,13 +69,12 @@ def _is_known_change(write: Write, before: Snapshot) -> bool:
 
     If the object's kind was not read, its manifest may be the same as what the cluster has.
     """
-    # `before` and `after` are the object's documents; `new` is None for a kind without a type.
-    was_compared = write.before is not None
-    is_edit = write.after is None  # such as a patch, which names only what it changes
+    was_compared = bool(write.before.document)
+    is_edit = not write.after.document  # such as a patch, which names only what it changes
     if was_compared or is_edit:
         return True
-    if write.new is not None:
-        return before.read(type(write.new), write.name.namespace)
+    if write.after.typed is not None:
+        return before.read(type(write.after.typed), write.name.namespace)
     return before.has_listed(write.name.kind, write.name.namespace)
 
 

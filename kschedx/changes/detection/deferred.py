@@ -34,7 +34,7 @@ def with_deferred_objects(result: ChangeResult, script: SimulatedScript) -> Chan
     kueue_writes = {
         write.name: write
         for write in result.writes
-        if write.new and BY_TYPE[type(write.new)] in KUEUE
+        if write.after.typed and BY_TYPE[type(write.after.typed)] in KUEUE
     }
     writes = {**kueue_writes, **script.deferred}
     cluster = _undo_writes(writes.values(), script.result.snapshot)
@@ -90,6 +90,6 @@ def _doubts_about_waits(
 
 def _undo_writes(writes: Collection[Write], cluster: Snapshot) -> Snapshot:
     """Return the cluster with the written objects as they were before the script."""
-    created = [write.item for write in writes if write.old is None]
+    created = [write.item for write in writes if write.before.typed is None]
     cluster = delete_objects(without_pods_of(created, cluster), created)
-    return cluster.with_objects(filter(None, (write.old for write in writes)))
+    return cluster.with_objects(filter(None, (write.before.typed for write in writes)))

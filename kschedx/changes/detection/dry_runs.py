@@ -4,8 +4,7 @@ With --dry-run=server, kschedx tries the writes on the real API server. The note
 server's warnings, and say what the dry runs did not test. Without that option, one note says which
 policies or webhooks would see the change.
 
-A snapshot's `dry_runs` is None without that option. A write's `old` and `new` are the typed
-objects, and `before` and `after` their documents, which a kind without a type can have too.
+A snapshot's `dry_runs` is None without that option.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -22,7 +21,7 @@ from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.objects.named import RequestedObject
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Deleted, Stored, Write
 
 _Validator = ValidatingAdmissionPolicy | ValidatingWebhookConfiguration
 
@@ -80,7 +79,7 @@ def _name_untested(
         # The server has answered this write: it accepts it, is unclear, or refuses its pods.
         if write.dry_run.is_accepted or write.dry_run.doubt or pod_refusals[write.name]:
             continue
-        if not (write.is_unchanged or write.refusals or write.is_deletion):
+        if isinstance(write, Stored) and not write.is_unchanged:
             names.append(str(without_api_group(write.name)))
     for write in writes:
         if write.dry_run.is_pod_untested:
@@ -127,21 +126,21 @@ def _sees_any(validator: _Validator, requests: Sequence[_Request], cluster: Snap
 
 def _requests_of(write: Write) -> Iterator[_Request]:
     """Yield the request that a write sends, and the creation of the new pods that follow it."""
-    if write.is_unchanged or write.is_deletion:
+    if write.is_unchanged or isinstance(write, Deleted):
         return
     named = write.named or RequestedObject.of(write.item)
     name = write.name
-    labels = metadata_of(write.after or {}).metadata.labels
+    labels = metadata_of(write.after.document).metadata.labels
     resources = kind_spellings(name.kind.partition(".")[0])
-    if write.old or write.before:
+    if write.before.typed or write.before.document:
         operations = ["UPDATE"]
-    elif write.new:
+    elif write.after.typed:
         operations = ["CREATE"]
     else:  # snapshots do not hold this kind, so the object may or may not exist
         operations = ["CREATE", "UPDATE"]
     for operation in operations:
         yield _Request(operation, named.group, resources, name.namespace, labels)
-    old = write.old
-    new = write.new
+    old = write.before.typed
+    new = write.after.typed
     if isinstance(new, PodOwner) and (old is None or templates_of(old) != templates_of(new)):
         yield _Request("CREATE", "", ["pods"], name.namespace, new.template.metadata.labels)

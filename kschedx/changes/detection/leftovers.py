@@ -25,7 +25,8 @@ from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.objects.version import NO_VERSION
+from kschedx.replay.apiserver.write import Deleted, Refused, Write
 from kschedx.replay.simulate.controllers.statefulset_claims import (
     claims_by_ordinal,
     deletes_claims_with_set,
@@ -47,12 +48,10 @@ def leftover_notes(result: ChangeResult) -> Iterator[str]:
     last_writes: dict[ObjectName, Write] = {}
     for command in result.commands:
         end = command.end
-        # A write without any object stands for the deletion of an object that was not read.
-        last_writes |= {name: Write(None, None) for name in end.request.deleted_untracked_names}
-        last_writes |= {write.name: write for write in end.writes if not write.refusals}
-    deletions = {name: write for name, write in last_writes.items() if write.is_deletion}
-    # A deletion that `orphans`, as with --cascade=orphan, leaves the pods running.
-    deleted_with_pods = (write.old for write in deletions.values() if not write.orphans)
+        last_writes |= {name: Deleted(NO_VERSION) for name in end.request.deleted_untracked_names}
+        last_writes |= {write.name: write for write in end.writes if not isinstance(write, Refused)}
+    deletions = {name: write for name, write in last_writes.items() if isinstance(write, Deleted)}
+    deleted_with_pods = (write.before.typed for write in deletions.values() if not write.orphans)
     workloads = [item for item in deleted_with_pods if isinstance(item, Workload)]
     yield from _claim_notes(workloads, result)
     # A deletion without a name, or that of a whole namespace, removes objects that are not known.
@@ -154,8 +153,8 @@ def _ingress_references(
     written = (name for name in last_writes if name.kind == _INGRESS)
     for name in dict.fromkeys((*stored, *written)):
         write = last_writes.get(name)
-        if write is None or not write.is_deletion:
-            document = (write and write.after) or before.unread_object(*name.parts)
+        if not isinstance(write, Deleted):
+            document = (write and write.after.document) or before.unread_object(*name.parts)
             yield name, set(_referenced_objects(value_at(document, "spec"), name.namespace))
 
 

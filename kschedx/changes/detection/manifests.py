@@ -28,6 +28,7 @@ from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
 from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.node import Node
+from kschedx.replay.apiserver.write import Refused
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.effect_reader import why_workload_failed
 from kschedx.replay.simulate.scenario import PlainChange
@@ -93,9 +94,9 @@ def _node_issues(analysis: NewPodAnalysis) -> Sequence[Issue]:
     applied = analysis.applied
     actions = []
     for write in applied.plan.sync.writes.values():
-        is_accepted_update = write.old and not write.refusals
-        if is_accepted_update and isinstance(write.new, Node) and write.changes_spec:
-            actions.append(put_node_action(write.new, write.old))
+        is_accepted_update = write.before.typed and not isinstance(write, Refused)
+        if is_accepted_update and isinstance(write.after.typed, Node) and write.changes_spec:
+            actions.append(put_node_action(write.after.typed, write.before.typed))
     if not actions:
         return ()
     scenario = PlainChange(

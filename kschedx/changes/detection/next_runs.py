@@ -35,7 +35,7 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.pod_counts import jobs_of
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Refused, Write
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.world import World
 from kschedx.rows.refusals import refusal_reason, refusal_rows
@@ -233,7 +233,9 @@ class NextRuns(Record, dict=True):
     @cached_property
     def _written_runs(self) -> list[NextRun]:
         """The runs of the CronJobs that the change writes, in the namespaces that have a quota."""
-        last_versions = {write.name: write.new for write in self.writes if not write.refusals}
+        last_versions = {
+            write.name: write.after.typed for write in self.writes if not isinstance(write, Refused)
+        }
         written = Snapshot().with_objects(filter(None, last_versions.values()))
         tested = {ObjectName.of(run.cron_job) for run in self._unchanged_runs}
         cron_jobs = []
@@ -325,7 +327,7 @@ def _offers_no_less(new: Node, old: Node) -> bool:
 
 def _sets_history_limit(write: Write) -> bool:
     """Return whether a write changes how many finished Jobs a CronJob keeps."""
-    if write.new is None or not runs_on_schedule(write.new):
+    if write.after.typed is None or not runs_on_schedule(write.after.typed):
         return False
     return any(change.path[-1].endswith("JobsHistoryLimit") for change in write.changes)
 

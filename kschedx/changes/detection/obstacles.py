@@ -46,7 +46,7 @@ from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.unread_fields import workload_of_next_pods
 from kschedx.model.snapshot.field_path import Where
 from kschedx.model.snapshot.kinds import BY_NAME
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Deleted, Write
 from kschedx.replay.simulate.autoscaler import current_cluster_view
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.world import World
@@ -189,7 +189,7 @@ def _topic_and_fields(found: Hindrance) -> tuple[RiskTopic, tuple[SuspectField, 
 
 def _node_fields(write: Write) -> str:
     """Return words such as "taints" or "label pool" for what a write changes in a node."""
-    paths = (change.path for change in write.changes if write.old and write.new)
+    paths = (change.path for change in write.changes if write.before.typed and write.after.typed)
     names = (
         f"label {path[2]}" if path[1:2] == ("labels",) and path[2:] else path[1]
         for path in paths
@@ -263,7 +263,9 @@ class _PlannedPods(Record, dict=True):
 
     @cached_property
     def _writes(self) -> list[Write]:
-        return [write for write in self.result.writes if write.name == self.name and write.new]
+        return [
+            write for write in self.result.writes if write.name == self.name and write.after.typed
+        ]
 
     @cached_property
     def _stored(self) -> Object | None:
@@ -279,14 +281,14 @@ class _PlannedPods(Record, dict=True):
         before = self.result.before
         written = self._writes[-1] if self._writes else None
         simulated = self._world.store.workloads.get(Owner(*self.name.parts))
-        new = written.new if written else simulated or stored
+        new = written.after.typed if written else simulated or stored
         item = workload_of_next_pods(new, before)
         if item is None:
             return None
         if not isinstance(stored, PodOwner):
             return TemplateChange(item)
         old_values = template_in(stored, before.original(stored))
-        new_values = template_in(stored, written.after) if written else None
+        new_values = template_in(stored, written.after.document) if written else None
         return TemplateChange.of_values(item, old_values, new_values) or TemplateChange.of_objects(
             item, stored.template, stored, before
         )
@@ -304,7 +306,8 @@ class _PlannedPods(Record, dict=True):
     def _line_of(self, part: TemplatePart) -> int:
         """Return the line of the last command that changes the part; 0 without a script."""
         for write in reversed(self._writes):
-            old, new = (template_in(write.item, values) for values in (write.before, write.after))
+            old = template_in(write.item, write.before.document)
+            new = template_in(write.item, write.after.document)
             if any(field_at(old, path) != field_at(new, path) for path in part.paths):
                 return self.result.line_of(write)
         return self.result.line_of(self._writes[-1]) if self._writes else 0
@@ -314,10 +317,10 @@ class _PlannedPods(Record, dict=True):
         """The writes and deletions around the workload, those of one command and kind together."""
         groups: dict[tuple[int, str, bool], list[Write]] = {}
         for write in self.result.writes:
-            item = write.new or write.old
+            item = write.after.typed or write.before.typed
             is_near = write.name.namespace in ("", self.name.namespace)
             if item and is_near and not (write.is_unchanged or isinstance(item, PodOwner | Pod)):
-                key = self.result.line_of(write), write.name.kind, write.is_deletion
+                key = self.result.line_of(write), write.name.kind, isinstance(write, Deleted)
                 groups.setdefault(key, []).append(write)
         return list(self._suspects_among(groups))
 
@@ -329,13 +332,17 @@ class _PlannedPods(Record, dict=True):
             for alike in [writes] if kind == "Node" else [[write] for write in writes]:
                 first = alike[0]
                 objects = str(first.name) if len(alike) == 1 else format_count(len(alike), "node")
-                verb = "deletes" if is_deletion else "changes" if first.old else "creates"
+                verb = "deletes" if is_deletion else "changes" if first.before.typed else "creates"
                 if kind == "Node" and (fields := _node_fields(first)):
                     objects = f"the {fields} of {objects}"
                 yield SuspectedChange(
                     self._blame(first.name, f"{verb} {objects}", "", line),
-                    added=tuple(write.new for write in alike if write.new and not write.old),
-                    earlier=tuple(write.old for write in alike if write.old),
+                    added=tuple(
+                        write.after.typed
+                        for write in alike
+                        if write.after.typed and not write.before.typed
+                    ),
+                    earlier=tuple(write.before.typed for write in alike if write.before.typed),
                 )
 
     def _blame(self, name: ObjectName, what: str, field: str, line: int) -> BlamedChange:

@@ -65,9 +65,9 @@ def _workloads_at_new_maximum(result: ChangeResult) -> Iterator[Scalable]:
     """Yield the workloads whose autoscaler gets a higher maximum, scaled to that maximum."""
     world = result.world
     for write in result.writes:
-        if not isinstance(write.new, HorizontalPodAutoscaler):
+        if not isinstance(write.after.typed, HorizontalPodAutoscaler):
             continue
-        key = key_of(write.new)
+        key = key_of(write.after.typed)
         old = result.before.get(HorizontalPodAutoscaler, key)
         new = world.snapshot.get(HorizontalPodAutoscaler, key)
         if old and new and old.maximum < new.maximum:

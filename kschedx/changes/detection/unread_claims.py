@@ -15,6 +15,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner, ordinal_of, pods_of
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.write import Refused, orphans_dependents
 from kschedx.replay.simulate.controllers.statefulset_claims import (
     claim_names_of,
     deletes_claims_when_scaled,
@@ -37,17 +38,19 @@ def _lost_claims_of(
     item: Workload, change: ChangeResult, before: Snapshot
 ) -> list[PersistentVolumeClaim]:
     name = ObjectName.of(item)
-    writes = [write for write in change.writes if write.name == name and not write.refusals]
+    writes = [
+        write for write in change.writes if write.name == name and not isinstance(write, Refused)
+    ]
     final = change.world.store.workloads.get(Owner.of(item))
-    later = (*(write.new for write in writes), final)
+    later = (*(write.after.typed for write in writes), final)
     versions = [version for version in later if isinstance(version, Workload)]
     claims = list(_claims_of_placed_pods(item, before))
     lost = [claim for ordinal, claim in claims if _is_scaled_away(ordinal, item, versions)]
 
     is_deleted = final is None or final.metadata.uid != item.metadata.uid
-    if not is_deleted or any(write.orphans for write in writes):
+    if not is_deleted or any(orphans_dependents(write) for write in writes):
         return lost
-    deletions = (write.old for write in writes if write.new is None)
+    deletions = (write.before.typed for write in writes if write.after.typed is None)
     as_deleted = next((old for old in deletions if isinstance(old, Workload)), item)
     if deletes_claims_with_set(as_deleted):
         return [claim for _, claim in claims]

@@ -1,6 +1,6 @@
 """The errors for a request that cannot be made at all, such as creating an object that exists.
 
-An invalid field is not raised as an error. It is returned in `Write.problems`.
+An invalid field is not raised as an error. The request then returns a `Refused`.
 """
 
 from kschedx.base.errors import KschedxError

@@ -1,9 +1,7 @@
 """`Proposal`: the new version of an object that a request asks for, before it is validated.
 
 The simulated API server first merges a manifest or an edit into the stored object. The result goes
-to validation as a `Proposal`, together with what is known of the previous version. Both versions
-come in two forms: `before` and `after` are plain JSON values, and `old` and `new` are typed
-objects, which have only the fields that kschedx reads.
+to validation as a `Proposal`, together with what is known of the previous version.
 """
 
 from typing import Self
@@ -41,6 +39,7 @@ from kschedx.replay.apiserver.objects.documents import (
     with_string_data_encoded,
 )
 from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.write import schema_in
 
 
@@ -48,32 +47,25 @@ class Proposal(Record, kw_only=True):
     """A new version of an object, and what is known of the previous version."""
 
     named: RequestedObject
-    after: Value
-    """The object after the request."""
-    before: Value | None = None
-    """The object before the request; None if it is new or if nothing is known of it."""
-    old: Object | None = None
-    """The typed form of `before`; None if the object is new or snapshots do not hold its kind."""
+    before: Version = NO_VERSION
+    after: Version
+    """The object after the request. `with_typed_object` adds its typed form."""
     last: Value | None = None
     """The manifest that was applied last, if it is known."""
-    is_stored: bool = True
-    """Whether `before` is the cluster's object, and not just the last manifest in its place.
-
-    A manifest lacks the values that the cluster fills in.
-    """
-    is_whole: bool = True
-    """Whether `before` has all fields. A snapshot file has only those that affect scheduling."""
     knows_owners: bool = True
     """Whether it is known which fields the last apply has set."""
     method: WriteMethod = WriteMethod()
-    new: Object | None = None
-    """`after` in typed form, set by `with_typed_object`; None if snapshots do not hold the kind."""
     update: WorkloadUpdate | None = None
-    """What changes in the spec of an existing workload. `with_typed_object` sets this too."""
+    """What changes in the spec of an existing workload. `with_typed_object` sets this."""
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
         return f"Proposal({self.named})"
+
+    @property
+    def knowledge(self) -> Knowledge:
+        """Which fields are known of the new version, and of the previous one if there is any."""
+        return self.after.knowledge
 
     @property
     def may_replace_variables(self) -> bool:
@@ -91,7 +83,7 @@ class Proposal(Record, kw_only=True):
 
         If the stored object is only partly known, a complete manifest still shows that.
         """
-        if self.is_whole:
+        if self.knowledge is not Knowledge.SNAPSHOT_ONLY:
             return True
         if self.manifest is None:
             return False  # an edit shows only the fields that it sets
@@ -103,32 +95,34 @@ class Proposal(Record, kw_only=True):
         return runs_to_completion(item) or (isinstance(item, Workload) and bool(item.name_label))
 
     def with_typed_object(self, cluster: Snapshot, release: Release) -> Self:
-        """Return a copy with `new` and `update` filled in. Raises WrongTypeError."""
+        """Return a copy with `after.typed` and `update` filled in. Raises WrongTypeError."""
         kind = self.named.type
-        old = self.old
+        old = self.before.typed
         update = None
         if kind is None:  # snapshots do not hold this kind, so it has no typed form
             return self
         if old is None:
-            new = typed_with_defaults(self.after, kind, release)
+            new = typed_with_defaults(self.after.document, kind, release)
             # A partial copy brings the annotations for its unread fields along.
-            return replace(self, new=with_unread_fields(new, self.after) if self.is_whole else new)
+            if self.knowledge is not Knowledge.SNAPSHOT_ONLY:
+                new = with_unread_fields(new, self.after.document)
+            return replace(self, after=replace(self.after, typed=new))
         if isinstance(old, APPLIED_WORKLOADS):
             update = self._workload_update(old, cluster, release)
             new = update.item
         else:
             # A request does not change the status.
             status = {"status": old.status} if hasattr(old, "status") else {}
-            new = replace(typed_with_defaults(self.after, kind, release), **status)
+            new = replace(typed_with_defaults(self.after.document, kind, release), **status)
         new = replace(new, metadata=replace(old.metadata, **self._written_metadata(old)))
         updated = replace(self, update=update)
-        return replace(updated, new=updated._with_unread_fields(new))
+        return replace(updated, after=replace(self.after, typed=updated._with_unread_fields(new)))
 
     def _workload_update(self, old: Object, cluster: Snapshot, release: Release) -> WorkloadUpdate:
-        old_spec = _spec_of(self.before) or {}
-        new_spec = _spec_of(self.after) or {}
+        old_spec = self.before.document.get("spec") or {}
+        new_spec = self.after.document.get("spec") or {}
         manifest_spec = _spec_of(self.manifest)
-        if self.is_whole or manifest_spec is None:
+        if self.knowledge is not Knowledge.SNAPSHOT_ONLY or manifest_spec is None:
             return update_of(old, old_spec, new_spec, release)
         manifest_specs = _spec_of(self.last), manifest_spec
         return update_of_saved(old, new_spec, manifest_specs, cluster, release)
@@ -136,7 +130,7 @@ class Proposal(Record, kw_only=True):
     def _written_metadata(self, old: Object) -> dict[str, object]:
         """Return the metadata that the request can change, by the field names of `ObjectMeta`."""
         written = typed_without_defaults(
-            {"metadata": self.after.get("metadata") or {}}, Object
+            {"metadata": self.after.document.get("metadata") or {}}, Object
         ).metadata
         annotations = {
             key: text
@@ -160,22 +154,27 @@ class Proposal(Record, kw_only=True):
         These "unread" fields, such as volume mounts, are taken from `after` if the stored object is
         whole, or else from the manifest. Without either, only what the edit changes is updated.
         """
-        if self.is_whole:
-            has_same_template = template_in(new, self.before) == template_in(new, self.after)
-            return new if has_same_template else with_unread_fields(new, self.after)
+        if self.knowledge is not Knowledge.SNAPSHOT_ONLY:
+            old_template = template_in(new, self.before.document)
+            has_same_template = old_template == template_in(new, self.after.document)
+            return new if has_same_template else with_unread_fields(new, self.after.document)
         if self.manifest is not None:
             # A fragment may leave out mounts, so the stored volumes then count as mounted.
-            mounted = None if self.has_all_fields else volumes_in(new, self.before)
+            mounted = None if self.has_all_fields else volumes_in(new, self.before.document)
             return with_unread_fields(new, self.manifest, mounted)
-        return with_edited_unread_fields(new, self.before or {}, self.after)
+        return with_edited_unread_fields(new, self.before.document, self.after.document)
 
     @property
     def is_fully_compared(self) -> bool:
         """Whether `changes` has every field that differs from the stored object."""
         # For a partly known object, the last manifest shows the other fields. An edit changes only
         # the fields that it sets.
-        can_compare = self.is_whole or self.last is not None or self.manifest is None
-        return self.before is not None and can_compare
+        can_compare = (
+            self.knowledge is not Knowledge.SNAPSHOT_ONLY
+            or self.last is not None
+            or self.manifest is None
+        )
+        return bool(self.before.document) and can_compare
 
     def changes(self) -> tuple[FieldChange, ...]:
         """Return the fields that the request changes.
@@ -183,7 +182,7 @@ class Proposal(Record, kw_only=True):
         If `is_fully_compared` is false, these are the fields that may change, as far as that can be
         seen.
         """
-        schema = schema_in(self.after)
+        schema = schema_in(self.after.document)
         manifest = self.manifest
         manifest_changes = None
         if self.last is not None and manifest is not None:
@@ -195,9 +194,9 @@ class Proposal(Record, kw_only=True):
         # and there is something better to compare with: the last manifest, or the typed workload.
         is_edit = manifest is None
         has_better_basis = manifest_changes is not None or self.update is not None
-        if self.is_whole or is_edit or not has_better_basis:
-            changes = differences(self.before, self.after, schema)
-            if manifest_changes is None or self.before is None:
+        if self.knowledge is not Knowledge.SNAPSHOT_ONLY or is_edit or not has_better_basis:
+            changes = differences(self.before.document, self.after.document, schema)
+            if manifest_changes is None or not self.before.document:
                 return changes
             return tuple(
                 change for change in changes if not _is_undone_by_server(change, manifest_changes)
@@ -205,10 +204,10 @@ class Proposal(Record, kw_only=True):
 
         # The stored object is only partly known. Compare the fields that a snapshot file has, and
         # add the differences between the two manifests.
-        assert self.old is not None
-        assert self.new is not None
-        old = as_document(apply_allow_list(self.old))
-        new = as_document(apply_allow_list(self.new))
+        assert self.before.typed is not None
+        assert self.after.typed is not None
+        old = as_document(apply_allow_list(self.before.typed))
+        new = as_document(apply_allow_list(self.after.typed))
         all_changes = *differences(old, new, schema), *(manifest_changes or ())
         # If both have a change of the same field, that between the manifests wins.
         by_path = {change.path: change for change in all_changes}

@@ -2,11 +2,7 @@
 
 Every simulated command, such as `kubectl apply` or `helm upgrade`, writes its objects through a
 `Server`. A manifest is checked against its schema, merged into the stored object, validated, and
-then stored in the server's snapshot of the cluster. Each request returns a `Write` with the result.
-
-An object has two forms here. A typed object, such as a `Deployment`, has only the fields that
-kschedx reads, and exists only for some kinds. A "document" is the object as plain JSON values, and
-is "whole" if it has all fields, which a snapshot file does not provide.
+then stored in the server's snapshot of the cluster.
 
 `named` is the object that a request names, with its manifest. `named.type` is None if its kind has
 no typed form. A snapshot has `assumed_nodes` if there is no real cluster, as with
@@ -60,7 +56,7 @@ from kschedx.replay.apiserver.merging.controller_state import with_state_of_stor
 from kschedx.replay.apiserver.merging.cron_jobs import with_marked_template
 from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
 from kschedx.replay.apiserver.merging.merge import without_ignored_nulls
-from kschedx.replay.apiserver.merging.new_version import StoredObject, propose_version
+from kschedx.replay.apiserver.merging.new_version import propose_version
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import (
     add_start_settings,
@@ -69,10 +65,11 @@ from kschedx.replay.apiserver.objects.documents import (
     typed_with_defaults,
     with_string_data_encoded,
 )
-from kschedx.replay.apiserver.objects.known import KnownDocument, KnownObjects
+from kschedx.replay.apiserver.objects.known import KnownObjects
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy, without_copy_mark
 from kschedx.replay.apiserver.objects.revisions import Revisions, without_revision_name
+from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.api_versions import refusal_if_not_served
 from kschedx.replay.apiserver.validation.fields import SchemaCheck
@@ -83,7 +80,15 @@ from kschedx.replay.apiserver.validation.preconditions import (
 )
 from kschedx.replay.apiserver.validation.refusals import as_invalid, is_placeholder, problems_of
 from kschedx.replay.apiserver.validation.rules import Segments
-from kschedx.replay.apiserver.write import DryRunResult, Write, schema_in
+from kschedx.replay.apiserver.write import (
+    Deleted,
+    DryRunResult,
+    Refused,
+    Stored,
+    Validation,
+    Write,
+    schema_in,
+)
 
 PROTECTED_NAMESPACES: Final = ("default", "kube-public", "kube-system")
 """The namespaces that the API server refuses to delete."""
@@ -95,10 +100,7 @@ Before that, kubectl looked for them itself, and skipped those with the value nu
 
 
 class Server:
-    """The objects of a cluster, as the requests so far have left them.
-
-    A write that is refused is returned with its problems, and is not stored.
-    """
+    """The objects of a cluster, as the requests so far have left them."""
 
     def __init__(self, snapshot: Snapshot, release: Release) -> None:
         self.initial = snapshot
@@ -114,7 +116,7 @@ class Server:
         """The objects whose state differs on the real server, which is only sent dry runs."""
         self.deleted: frozenset[ObjectName] = frozenset()
         """The objects that an earlier request has deleted."""
-        self._orphaned: dict[ObjectName, tuple[Object, KnownDocument]] = {}
+        self._orphaned: dict[ObjectName, Version] = {}
         """The workloads that were deleted without their pods. A successor adopts these pods."""
 
     def copy(self) -> Self:
@@ -130,13 +132,13 @@ class Server:
         """Return the typed object; None if it does not exist, or if snapshots lack its kind."""
         return self.snapshot.get(named.type, named.object_name.key) if named.type else None
 
-    def is_whole(self, item: Object) -> bool:
-        """Return whether `document(item)` also has the fields that scheduling does not read."""
-        return self.known.document_of(item).is_whole
+    def knowledge_of(self, item: Object) -> Knowledge:
+        """Return which fields `document(item)` has."""
+        return self.known.version_of(item).knowledge
 
     def document(self, item: Object) -> Value:
         """Return a copy of a stored object as plain values."""
-        return _filled_in(item, self.known.document_of(item))
+        return _filled_in(self.known.version_of(item)).document
 
     def require_namespace(self, named: RequestedObject) -> None:
         """Raise RefusedError if the namespace of a new object is known not to exist."""
@@ -148,26 +150,28 @@ class Server:
                 f"no Namespace {name.namespace} for {name}", code="no-such-object"
             )
 
-    def send(self, named: RequestedObject, method: WriteMethod, last: Value | None = None) -> Write:
+    def send(
+        self, named: RequestedObject, method: WriteMethod, last: Value | None = None
+    ) -> Stored | Refused:
         """Check, merge, validate and store a manifest. `last` is the previous one, if known.
 
         Raises RefusedError if the verb is CREATE and the object exists.
         """
-        if method.verb is Verb.CREATE and self._find(named) is not None:
+        if method.verb is Verb.CREATE and self._find(named).document:
             raise RefusedError(f"{named.object_name} exists already")
         old = self.stored(named)
         try:
-            write, manifest = self._check_manifest(Write(old, old, named), method)
-            write = self._merge_and_store(write, replace(named, manifest=manifest), method, last)
+            validation, manifest = self._check_manifest(named, method)
+            write = self._merge_and_store(named, validation, manifest, method, last)
         except WrongTypeError as error:
-            return _with_wrong_type(write, error)
+            return _with_wrong_type(old, named, validation, error)
         except RecursionError as error:
             raise KschedxError(
                 "nested-too-deep", f"{named.object_name}: nested too deep"
             ) from error
         # The next apply needs the manifest. `kubectl create` records it only with --save-config.
         is_recorded = method.verb is not Verb.CREATE or method.mode is ApplyMode.CLIENT_SIDE
-        if is_recorded and not write.refusals:
+        if is_recorded and isinstance(write, Stored):
             self.known.remember_manifest(named.object_name, method.tool, manifest)
         return write
 
@@ -190,14 +194,14 @@ class Server:
             originals=without_replaced(now.originals) | dict(added.originals),
         )
 
-    def update(self, old: Object, document: Any, manager: str = "") -> Write:
+    def update(self, old: Object, document: Any, manager: str = "") -> Stored | Refused:
         """Store `document`, an edited copy of the object `old`, in the name of a field manager."""
         named = RequestedObject.of(old)
-        before = self.document(old)
-        schema = schema_in(before)
+        before = _filled_in(self.known.version_of(old))
+        schema = schema_in(before.document)
         check = SchemaCheck(document, schema)
         # Report only the mistakes that the edit adds.
-        old_check = SchemaCheck(before, schema)
+        old_check = SchemaCheck(before.document, schema)
         wrong = [
             as_invalid(each) for each in check.wrong_types if each not in old_check.wrong_types
         ]
@@ -207,35 +211,30 @@ class Server:
         namespace = value_at(document, "metadata.namespace") or old.namespace
         if name != old.name or namespace != old.namespace:
             wrong.append(InvalidField("", "its name and namespace cannot be changed"))
-        write = Write(old, old, named, problems=tuple(wrong), ignored=ignored)
+        validation = Validation(problems=tuple(wrong), ignored=ignored)
         if wrong:
-            return write
-        proposal = Proposal(
-            named=named,
-            after=check.pruned if ignored else document,
-            before=before,
-            old=old,
-            is_whole=self.is_whole(old),
-            method=WriteMethod(manager=manager),
-        )
+            return Refused(Version(old), Version(old), named, validation)
+        after = Version(None, check.pruned if ignored else document, before.knowledge)
+        method = WriteMethod(manager=manager)
+        proposal = Proposal(named=named, before=before, after=after, method=method)
         try:
-            return self._validate_and_store(write, proposal)
+            return self._validate_and_store(named, validation, proposal)
         except WrongTypeError as error:
-            return _with_wrong_type(write, error)
+            return _with_wrong_type(old, named, validation, error)
 
-    def delete(self, named: RequestedObject, *, orphans: bool = False) -> Write:
+    def delete(self, named: RequestedObject, *, orphans: bool = False) -> Deleted:
         """Remove an object. With `orphans`, the pods that it owns stay.
 
         Raises RefusedError for a protected namespace or a system PriorityClass.
         """
-        old = self.stored(named)
         known = self._find(named)
+        old = known.typed
         name = named.object_name
         is_system = isinstance(old, PriorityClass) and old.name in SYSTEM_PRIORITIES
         if is_system or (isinstance(old, Namespace) and old.name in PROTECTED_NAMESPACES):
             raise RefusedError(f"the API server does not delete {name}")
-        if orphans and isinstance(old, Rollable) and known is not None:
-            self._orphaned[name] = old, known
+        if orphans and isinstance(old, Rollable):
+            self._orphaned[name] = known
         else:
             self.revisions.forget(name)
         self.known.forget(name)
@@ -243,32 +242,31 @@ class Server:
         self.deleted |= {name}
         if old is not None:
             self.snapshot = self.snapshot.without_object(type(old), key_of(old))
-        return Write(old, None, named, known.document if known else None, orphans=orphans)
+        return Deleted(known, named=named, orphans=orphans)
 
-    def _find(self, named: RequestedObject) -> KnownDocument | None:
-        """Return the stored object as plain values; None if it does not exist or is not known.
+    def _find(self, named: RequestedObject) -> Version:
+        """Return the stored object; NO_VERSION if it does not exist or is not known.
 
         If the manifest has another API version, only the fields of the typed object are returned.
         """
         item = self.stored(named)
         if named.type is None:
-            known = self.known.document_of_untyped(named.object_name)
+            known = self.known.version_of_untyped(named.object_name)
         else:
-            known = None if item is None else self.known.document_of(item)
-        version = value_at(named.manifest, "apiVersion")
-        if known is None or version in (None, known.document.get("apiVersion")):
+            known = NO_VERSION if item is None else self.known.version_of(item)
+        if value_at(named.manifest, "apiVersion") in (None, known.document.get("apiVersion")):
             return known
         if isinstance(item, APPLIED_WORKLOADS):  # All versions of a workload have the same fields.
             return known
-        return None if item is None else self.known.partial_document_of(item)
+        return NO_VERSION if item is None else self.known.snapshot_version_of(item)
 
-    def _check_manifest(self, write: Write, method: WriteMethod) -> tuple[Write, Value]:
+    def _check_manifest(
+        self, named: RequestedObject, method: WriteMethod
+    ) -> tuple[Validation, Value]:
         """Check a manifest against its schema and against the stored object's identity.
 
-        Return the write with the problems, and the part of the manifest that the server uses.
+        Return what is found, and the part of the manifest that the server uses.
         """
-        assert write.named is not None
-        named = write.named
         manifest = dict(named.manifest or {})
         problems: list[InvalidField] = []
         version = str(manifest.get("apiVersion") or "")
@@ -293,16 +291,16 @@ class Server:
             problems += map(as_invalid, check.repeated)
         problems += self._failed_preconditions(named, method)
 
+        is_malformed = is_encrypted or bool(check.wrong_types)
+        validation = Validation(problems=tuple(problems), is_malformed=is_malformed)
         # Unknown fields are left out by the tool, or refused by the server, or else ignored by it.
         if method.drops_unknown_fields and not check.wrong_types:
-            write = replace(write, dropped=unknown)
+            validation = replace(validation, dropped=unknown)
         elif method.is_strict:
-            problems += unknown
+            validation = validation.with_problems(unknown)
         else:
-            write = replace(write, ignored=unknown)
-        is_malformed = is_encrypted or bool(check.wrong_types)
-        write = replace(write, problems=tuple(problems), is_malformed=is_malformed)
-        return write, _writable_part(check.pruned, named)
+            validation = replace(validation, ignored=unknown)
+        return validation, _writable_part(check.pruned, named)
 
     def _failed_preconditions(
         self, named: RequestedObject, method: WriteMethod
@@ -313,7 +311,7 @@ class Server:
             return
         manifest = dict(named.manifest or {})
         known = self._find(named)
-        if known is None:
+        if not known.document:
             is_absent = named.type is not None and self.initial.read(named.type, named.namespace)
             if is_absent and method.is_server_side_apply(FieldOwners()):
                 yield from uid_without_object(manifest)
@@ -337,130 +335,136 @@ class Server:
         ):
             manifest = without_ignored_nulls(manifest, None, schema)
         elif method.may_be_client_side_apply:
-            manifest = without_ignored_nulls(manifest, known and known.document, schema)
+            manifest = without_ignored_nulls(manifest, known.document or None, schema)
         return {violation.segments for violation in SchemaCheck(manifest, schema).unknown}
 
     def _owners(self, named: RequestedObject) -> FieldOwners:
-        if (known := self._find(named)) is None:
-            return FieldOwners()
-        return self.known.owners(named.object_name, self.stored(named), known)
+        known = self._find(named)
+        return self.known.owners(named.object_name, known) if known.document else FieldOwners()
 
     def _merge_and_store(
-        self, write: Write, named: RequestedObject, method: WriteMethod, last: Value | None
-    ) -> Write:
-        """Merge a checked manifest into the stored object, then validate and store the result."""
+        self,
+        named: RequestedObject,
+        validation: Validation,
+        manifest: Value,
+        method: WriteMethod,
+        last: Value | None,
+    ) -> Stored | Refused:
+        """Merge a checked `manifest` into the stored object, then validate and store the result."""
         name = named.object_name
-        old = write.old
-        known = self._find(named)
-        if old is None and is_partial_copy(named.manifest):
-            return self._create_partial_copy(write, named, method)
-        if old is None and name in self._orphaned:
-            return self._recreate_orphaned(write, named, method)
-        owners = self._owners(named)
-        if known is not None and last is None:
-            last = self.known.last_manifest(name, known, method.tool, owners)
+        checked = replace(named, manifest=manifest)
+        stored = self._find(checked)
+        if stored.typed is None and (is_partial_copy(manifest) or name in self._orphaned):
+            return self._create_copy_or_successor(named, validation, manifest, method)
+        owners = self._owners(checked)
+        if stored.document and last is None:
+            last = self.known.last_manifest(name, stored, method.tool, owners)
         if last is not None:  # the server has not stored its unknown fields either
             last = SchemaCheck(last, schema_in(last)).pruned
-        proposal, apply = propose_version(named, method, StoredObject(old, known, owners), last)
+        proposal, apply = propose_version(checked, method, stored, last, owners)
         if apply is not None:
-            problems = *write.problems, *apply.conflicts()
-            write = replace(write, problems=problems, overwrites=apply.overwrites)
-        if self._is_stored_object_known(named, old, known):
-            return self._validate_and_store(write, proposal)
-
-        # The input does not show the stored object well, so validate against a stand-in for it.
-        if last is not None:
-            last_item = (
-                None if named.type is None else typed_with_defaults(last, named.type, self.release)
-            )
-            stand_in = StoredObject(last_item, KnownDocument(with_string_data_encoded(last)))
-        elif self.snapshot.assumed_nodes:  # There is no real cluster, so the object counts as new.
-            stand_in = StoredObject(None, None)
-        else:
-            stand_in = StoredObject(old, known)
-        from_stand_in, _ = propose_version(named, method, stand_in, last)
-        from_stand_in = replace(from_stand_in, is_stored=False)
+            validation = validation.with_problems(apply.conflicts())
+            validation = replace(validation, overwrites=apply.overwrites)
+        if self._can_validate_against(named, stored):
+            return self._validate_and_store(named, validation, proposal)
+        stand_in = self._stand_in_for(named, stored, last)
+        from_stand_in, _ = propose_version(checked, method, stand_in, last)
         to_store = from_stand_in if named.type is None else proposal
-        return self._validate_and_store(write, to_store, from_stand_in)
+        return self._validate_and_store(named, validation, to_store, from_stand_in)
 
-    def _is_stored_object_known(
-        self, named: RequestedObject, old: Object | None, known: KnownDocument | None
-    ) -> bool:
+    def _can_validate_against(self, named: RequestedObject, stored: Version) -> bool:
         """Return whether enough is known of the stored object to validate a change against it."""
         if named.type in (*WORKLOADS, Pod) or self.known.was_written(named.object_name):
             return True
         # An old snapshot file has only the selector of a Service.
-        is_old_snapshot = isinstance(old, Service) and not old.spec.type
-        return known is not None and not (self.snapshot.assumed_nodes or is_old_snapshot)
+        is_old_snapshot = isinstance(stored.typed, Service) and not stored.typed.spec.type
+        return bool(stored.document) and not (self.snapshot.assumed_nodes or is_old_snapshot)
 
-    def _recreate_orphaned(
-        self, write: Write, named: RequestedObject, method: WriteMethod
-    ) -> Write:
-        """Create a workload again after its deletion with `--cascade=orphan`.
+    def _stand_in_for(self, named: RequestedObject, stored: Version, last: Value | None) -> Version:
+        """Return the version to validate against if the input does not show `stored` well."""
+        if last is not None:
+            typed = typed_with_defaults(last, named.type, self.release) if named.type else None
+            return Version(typed, with_string_data_encoded(last), Knowledge.MANIFEST_ONLY)
+        # Without a real cluster, the object counts as new.
+        if self.snapshot.assumed_nodes or not stored.document:
+            return NO_VERSION
+        # Like a manifest, the Service of an old snapshot file lacks what the cluster has filled in.
+        return replace(stored, knowledge=Knowledge.MANIFEST_ONLY)
 
-        It adopts the old pods, and replaces them only if its template differs. So it is stored
-        like an update of the deleted workload, but validated like a new object.
+    def _create_copy_or_successor(
+        self, named: RequestedObject, validation: Validation, manifest: Value, method: WriteMethod
+    ) -> Stored | Refused:
+        """Create an object from a partial copy, or again after a deletion with `--cascade=orphan`.
+
+        A copy that lacks some fields is treated like an edit. The successor of a deleted workload
+        adopts the old pods, and replaces them only if its template differs. So it is stored like an
+        update of the deleted workload, but validated like a new object.
         """
-        deleted = StoredObject(*self._orphaned[named.object_name])
-        as_update, _ = propose_version(named, replace(method, verb=Verb.REPLACE), deleted, None)
-        if method.verb is Verb.CREATE:  # Its dry run is sent with the manager of `kubectl create`.
-            as_update = replace(as_update, method=method)
-        as_new, _ = propose_version(named, method, StoredObject(None, None), None)
-        write = self._validate_and_store(write, as_update, as_new)
-        if not write.refusals:
+        deleted = self._orphaned.get(named.object_name)
+        if is_partial_copy(manifest):
+            after = Version(None, without_copy_mark(dict(manifest)), Knowledge.SNAPSHOT_ONLY)
+            as_new = Proposal(named=replace(named, manifest=None), after=after, method=method)
+            if deleted is None:
+                return self._validate_and_store(named, validation, as_new)
+            as_update = replace(
+                as_new, before=replace(_filled_in(deleted), knowledge=after.knowledge)
+            )
+        else:
+            assert deleted is not None
+            checked = replace(named, manifest=manifest)
+            as_update, _ = propose_version(checked, replace(method, verb=Verb.REPLACE), deleted)
+            if method.verb is Verb.CREATE:  # Its dry run has the manager of `kubectl create`.
+                as_update = replace(as_update, method=method)
+            as_new, _ = propose_version(checked, method, NO_VERSION)
+        write = self._validate_and_store(named, validation, as_update, as_new, is_successor=True)
+        if isinstance(write, Stored):
             del self._orphaned[named.object_name]
         return write
 
-    def _create_partial_copy(
-        self, write: Write, named: RequestedObject, method: WriteMethod
-    ) -> Write:
-        """Create an object from a copy that lacks some fields. It is treated like an edit."""
-        name = named.object_name
-        after = without_copy_mark(dict(named.manifest or {}))
-        edited = replace(named, manifest=None)
-        as_new = Proposal(named=edited, after=after, is_whole=False, method=method)
-        if name not in self._orphaned:
-            return self._validate_and_store(write, as_new)
-        old, known = self._orphaned[name]
-        as_update = replace(as_new, old=old, before=_filled_in(old, known))
-        write = self._validate_and_store(write, as_update, as_new)
-        if not write.refusals:
-            del self._orphaned[name]
-        return write
-
     def _validate_and_store(
-        self, write: Write, proposal: Proposal, to_validate: Proposal | None = None
-    ) -> Write:
-        """Validate `proposal`, or `to_validate` in its place, and store it unless it is refused."""
+        self,
+        named: RequestedObject,
+        validation: Validation,
+        proposal: Proposal,
+        to_validate: Proposal | None = None,
+        *,
+        is_successor: bool = False,
+    ) -> Stored | Refused:
+        """Validate `proposal`, or `to_validate` in its place, and store it unless it is refused.
+
+        `validation` has what was found so far. With `is_successor`, the proposal updates a deleted
+        workload, so the write is a creation.
+        """
         proposal = proposal.with_typed_object(self.snapshot, self.release)
         if to_validate is None:
             to_validate = proposal
         else:
             to_validate = to_validate.with_typed_object(self.snapshot, self.release)
         problems = problems_of(to_validate, self.snapshot, self.release, self.leaving)
-        if write.is_malformed:  # The malformed values were pruned, and would seem to be missing.
+        if validation.is_malformed:  # The malformed values were pruned, and would seem missing.
             problems = [each for each in problems if each.fault is not ValidationFault.VALUE]
-        write = replace(
-            write,
-            new=proposal.new,
-            before=proposal.before,
-            after=proposal.after,
+        before = replace(proposal.before, typed=None) if is_successor else proposal.before
+        write = Stored(
+            before,
+            proposal.after,
+            named,
+            validation.with_problems(problems),
             compare=cache(proposal.changes),
             is_fully_compared=proposal.is_fully_compared,
-            problems=(*write.problems, *problems),
         )
         if write.is_fully_compared and not (write.changes_spec or write.changes):
-            write = replace(write, new=write.old)
+            write = replace(write, after=replace(write.after, typed=before.typed))
         # The real server would refuse a partial copy for the fields that it lacks.
-        is_partial = proposal.manifest is None and write.old is None
+        is_partial = proposal.manifest is None and before.typed is None
         uses_dry_runs = self.initial.dry_runs is not None and not is_partial
-        if uses_dry_runs and not (write.refusals or write.is_unchanged):
+        if uses_dry_runs and not (write.validation.refusals or write.is_unchanged):
             write = self._with_dry_run(write, proposal)
-            if not write.refusals:
+            if not write.validation.refusals:
                 self.touched.add(write.name)
-        return write if write.refusals else self._store(write, proposal)
+        result = write.unless_refused()
+        return self._store(result, proposal) if isinstance(result, Stored) else result
 
-    def _with_dry_run(self, write: Write, proposal: Proposal) -> Write:
+    def _with_dry_run(self, write: Stored, proposal: Proposal) -> Stored:
         """Return the write with the answer of its dry run, or else with the question to send."""
         if (question := dry_run_question_for(write, proposal, self.initial, self.snapshot)) is None:
             return write
@@ -488,22 +492,24 @@ class Server:
             reply.is_forbidden and is_refused_in(self.initial) and not is_refused_in(self.snapshot)
         )
         return EarlierSteps(
-            {other for other in self.touched if other != name or write.old is None},
+            {other for other in self.touched if other != name or write.before.typed is None},
             self.deleted,
             has_changed_object=was_updated and self.known.was_written(name),
             ends_refusal=ends_refusal,
         )
 
-    def _store(self, write: Write, proposal: Proposal) -> Write:
+    def _store(self, write: Stored, proposal: Proposal) -> Stored:
         """Store an accepted write, with the template annotations that the simulation needs."""
-        old = proposal.old
-        new = write.new
+        old = proposal.before.typed
+        new = write.after.typed
         with_start = partial(
             with_start_in_template, cluster=self.initial, is_draft=proposal.may_replace_variables
         )
         if isinstance(old, APPLIED_WORKLOADS) and isinstance(new, Workload):
             # The template may change in a field that the snapshot file lacks.
-            may_hide_change = not proposal.is_whole and new.templates == old.templates
+            may_hide_change = (
+                proposal.knowledge is Knowledge.SNAPSHOT_ONLY and new.templates == old.templates
+            )
             if may_hide_change and (fields := describe_added_settings(old, new, self.initial)):
                 new = new.with_template_annotation(CHANGED_FIELDS_ANNOTATION, fields)
             new = self.revisions.add(old, new, proposal, with_start)
@@ -518,27 +524,35 @@ class Server:
             new = with_real_pod(new, write.dry_run)
         # The fault OF_PODS means that the server accepts the workload, but refuses its pods.
         pod_problems = (
-            each for each in write.problems if each.fault is ValidationFault.OF_PODS and each.path
+            each
+            for each in write.validation.problems
+            if each.fault is ValidationFault.OF_PODS and each.path
         )
         if isinstance(new, PodOwner) and (invalid := next(pod_problems, None)):
             new = new.with_template_annotation(INVALID_POD_ANNOTATION, invalid.message)
-        after = without_revision_name(proposal.after)
-        self.known.store(write.name, KnownDocument(after, proposal.is_whole))
+        # Later requests meet this version as the stored object, also if it began as a manifest.
+        knowledge = proposal.knowledge
+        if knowledge is Knowledge.MANIFEST_ONLY:
+            knowledge = Knowledge.WHOLE
+        document = without_revision_name(proposal.after.document)
+        self.known.store(write.name, Version(None, document, knowledge))
         if new is not None:
             self.snapshot = self.snapshot.with_objects([new])
-        return replace(write, new=new)
+        return replace(write, after=replace(write.after, typed=new))
 
 
-def _filled_in(item: Object, known: KnownDocument) -> Value:
-    """Return a copy of the known document of `item`, with all that kubectl is known to print."""
+def _filled_in(known: Version) -> Version:
+    """Return `known` with a copy of its document, which has all that kubectl is known to print."""
+    item = known.typed
+    assert item is not None
     document = copy.deepcopy(known.document)
     if hasattr(item, "spec") and not isinstance(document.get("spec"), dict):
         document["spec"] = {}
     for container in containers_in(document):
         container.setdefault("resources", {})  # a server always writes it
-    if not known.is_whole:
+    if known.knowledge is Knowledge.SNAPSHOT_ONLY:
         add_start_settings(pod_spec_in(document) or {}, item)
-    return document
+    return replace(known, document=document)
 
 
 def _writable_part(manifest: Value, named: RequestedObject) -> Value:
@@ -554,7 +568,10 @@ def _writable_part(manifest: Value, named: RequestedObject) -> Value:
     return writable
 
 
-def _with_wrong_type(write: Write, error: WrongTypeError) -> Write:
-    """Return the write as refused, because its object cannot be converted to the typed form."""
+def _with_wrong_type(
+    old: Object | None, named: RequestedObject, validation: Validation, error: WrongTypeError
+) -> Stored | Refused:
+    """Return the result of a request whose object cannot be converted to the typed form."""
     refusal = InvalidField("", str(error), fault=ValidationFault.VALUE)
-    return replace(write, problems=write.problems or (refusal,), is_malformed=True)
+    validation = replace(validation, problems=validation.problems or (refusal,), is_malformed=True)
+    return Stored(Version(old), Version(old), named, validation).unless_refused()

@@ -1,15 +1,13 @@
-"""`Write`: the result of one request to the simulated API server.
+"""`Write`: the result of one request to the simulated API server, such as applying one manifest.
 
-It says what a request, such as applying one manifest, makes of one object: the old and the new
-version, the fields that change, and why the server refuses it, if it does. The versions come in two
-forms. `old` and `new` are typed objects with only the fields that kschedx reads, and `before` and
-`after` are plain JSON values with all known fields.
+The object is `Stored` or `Deleted`, or the request is `Refused`. Each result has the versions of
+the object before and after the request, and the fields that differ between them.
 """
 
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, Self
 
-from kschedx.base.record import Record, replace
+from kschedx.base.record import Record, astuple, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import Schema, Value, schema_of
@@ -22,12 +20,13 @@ from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.replay.apiserver.merging.differences import FieldChange
 from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
 
 
 class DryRunResult(Record):
     """The result of trying a write on the real server with `--dry-run=server`.
 
-    A refusal of the object itself is not here, but in `Write.problems`. For a workload, a pod of
+    A refusal of the object itself is not here, but in `Write.validation`. For a workload, a pod of
     its template may have been tried too.
     """
 
@@ -52,21 +51,9 @@ class DryRunResult(Record):
     """The `DryRunQuestion` that still has to be sent; None if there is none."""
 
 
-class Write(Record):
-    """An object before and after a request."""
+class Validation(Record):
+    """What the API server has found in a manifest or an edit."""
 
-    old: Object | None
-    new: Object | None
-    """The typed object after the request; None if it is deleted or snapshots lack its kind."""
-    named: RequestedObject | None = None
-    """The object that was asked for, with the manifest if the request had one."""
-    before: Value | None = None
-    after: Value | None = None
-    """The object after the request, with all known fields; None if it is deleted or not known."""
-    compare: Callable[[], tuple[FieldChange, ...]] = tuple
-    """A function that computes `changes`, so that the comparison runs only if it is needed."""
-    is_fully_compared: bool = False
-    """Whether all fields were compared, with the stored object or with its last manifest."""
     problems: tuple[InvalidField, ...] = ()
     """The reasons why the server refuses the request or the workload's pods, or may do so."""
     ignored: tuple[InvalidField, ...] = ()
@@ -76,39 +63,15 @@ class Write(Record):
     overwrites: tuple[str, ...] = ()
     """The fields that another manager has set, and that the manifest changes."""
     is_malformed: bool = False
-    """Whether the manifest is encrypted, or has a value of a wrong type, which `new` then lacks."""
-    orphans: bool = False
-    """Whether a deletion keeps what the object owns, as with `--cascade=orphan`."""
-    dry_run: DryRunResult = DryRunResult()
+    """Whether the manifest is encrypted, or has a value of a wrong type, which is then left out."""
 
-    def __repr__(self) -> str:
-        """Show no value, which may be secret."""
-        return f"Write({self.name}, {self.changes})"
-
-    @property
-    def name(self) -> ObjectName:
-        return self.named.object_name if self.named else ObjectName.of(self.item)
-
-    @property
-    def item(self) -> Object:
-        """The typed object after the request, or else before it. One of them must exist."""
-        item = self.new or self.old
-        assert item is not None
-        return item
-
-    @property
-    def changes(self) -> tuple[FieldChange, ...]:
-        """The changed fields. Of a new or unknown object, every field counts as changed."""
-        return self.compare()
-
-    @property
-    def is_deletion(self) -> bool:
-        # `compare` keeps its default, `tuple`, if there is no new version to compare.
-        return self.new is None and self.after is None and self.compare is tuple
+    def with_problems(self, problems: Iterable[InvalidField]) -> Self:
+        """Return a copy that also has these problems."""
+        return replace(self, problems=(*self.problems, *problems))
 
     @property
     def refusals(self) -> list[InvalidField]:
-        """The problems for which the server certainly refuses this request."""
+        """The problems for which the server certainly refuses the request."""
         return [
             problem
             for problem in self.problems
@@ -131,10 +94,49 @@ class Write(Record):
         """The problems for which the server may refuse the request, depending on unknown facts."""
         return [problem for problem in self.problems if not problem.is_certain]
 
+
+def _no_changes() -> tuple[FieldChange, ...]:
+    return ()
+
+
+class Write(Record):
+    """An object before and after a request. This is the base class of the three results."""
+
+    before: Version
+    after: Version = NO_VERSION
+    named: RequestedObject | None = None
+    """The object that was asked for, with the manifest if the request had one."""
+    validation: Validation = Validation()
+    compare: Callable[[], tuple[FieldChange, ...]] = _no_changes
+    """A function that computes `changes`, so that the comparison runs only if it is needed."""
+    is_fully_compared: bool = False
+    """Whether all fields were compared, with the stored object or with its last manifest."""
+    dry_run: DryRunResult = DryRunResult()
+
+    def __repr__(self) -> str:
+        """Show no value, which may be secret."""
+        return f"{type(self).__name__}({self.name}, {self.changes})"
+
+    @property
+    def name(self) -> ObjectName:
+        return self.named.object_name if self.named else ObjectName.of(self.item)
+
+    @property
+    def item(self) -> Object:
+        """The typed object after the request, or else before it. One of them must exist."""
+        item = self.after.typed or self.before.typed
+        assert item is not None
+        return item
+
+    @property
+    def changes(self) -> tuple[FieldChange, ...]:
+        """The changed fields. Of a new or unknown object, every field counts as changed."""
+        return self.compare()
+
     @property
     def is_unchanged(self) -> bool:
         """Whether the object is known to stay as it is."""
-        return self.is_fully_compared and not self.changes and self.old == self.new
+        return self.is_fully_compared and not self.changes and self.before.typed == self.after.typed
 
     @property
     def may_be_unchanged(self) -> bool:
@@ -144,15 +146,16 @@ class Write(Record):
     @property
     def may_hide_rollout(self) -> bool:
         """Whether a field that the input lacks, such as env, may change and start a rollout."""
-        can_roll_out = (
-            isinstance(self.old, Rollable) and isinstance(self.old, APPLIED_WORKLOADS) and self.new
-        )
-        return bool(can_roll_out) and not (self.is_fully_compared or self.starts_rollout)
+        old = self.before.typed
+        can_roll_out = isinstance(old, Rollable) and isinstance(old, APPLIED_WORKLOADS)
+        if not can_roll_out or self.after.typed is None:
+            return False
+        return not (self.is_fully_compared or self.starts_rollout)
 
     @property
     def starts_rollout(self) -> bool:
-        old = self.old
-        new = self.new
+        old = self.before.typed
+        new = self.after.typed
         return (
             isinstance(old, Workload)
             and isinstance(new, Workload)
@@ -162,19 +165,54 @@ class Write(Record):
     @property
     def changes_spec(self) -> bool:
         """Whether the typed object is created, deleted, or changed outside its metadata."""
-        if self.old is None or self.new is None:
-            return self.old is not self.new
-        return replace(self.new, metadata=self.old.metadata) != self.old
+        old = self.before.typed
+        new = self.after.typed
+        if old is None or new is None:
+            return old is not new
+        return replace(new, metadata=old.metadata) != old
 
     @property
     def has_relevant_change(self) -> bool:
         """Whether the write changes anything that scheduling or a deploy tool reads."""
-        if self.old is None or self.new is None or self.changes_spec:
+        old = self.before.typed
+        new = self.after.typed
+        if old is None or new is None or self.changes_spec:
             return self.changes_spec
-        if saved_options(self.old) != saved_options(self.new):  # such as Argo CD's Prune=false
+        if saved_options(old) != saved_options(new):  # such as Argo CD's Prune=false
             return True
         # The allow list keeps only the metadata that a snapshot file would have.
-        return apply_allow_list(self.old).metadata != apply_allow_list(self.new).metadata
+        return apply_allow_list(old).metadata != apply_allow_list(new).metadata
+
+
+class Stored(Write):
+    """A creation or an update that the server accepts, or is not known to refuse."""
+
+    def unless_refused(self) -> "Stored | Refused":
+        """Return this write, or the same as `Refused` if its validation has a refusal."""
+        return Refused(*astuple(self)) if self.validation.refusals else self
+
+
+class Deleted(Write):
+    """A deletion. It has no version `after`, and is neither validated nor compared."""
+
+    orphans: bool = False
+    """Whether what the object owns stays, as with `--cascade=orphan`."""
+
+
+class Refused(Write):
+    """A creation or an update that the server refuses.
+
+    `after` is the version that was asked for. If that cannot be built, it is the same as `before`.
+    """
+
+    @property
+    def first_refusal(self) -> InvalidField:
+        return self.validation.refusals[0]
+
+
+def orphans_dependents(write: Write) -> bool:
+    """Return whether a write deletes an object but keeps what it owns, such as its pods."""
+    return isinstance(write, Deleted) and write.orphans
 
 
 def schema_in(document: Value) -> Schema:
@@ -187,5 +225,5 @@ def manifests_in(writes: Iterable[Write]) -> dict[ObjectName, Any]:
     return {
         write.name: write.named.manifest
         for write in writes
-        if write.named and write.named.manifest and not write.is_deletion
+        if write.named and write.named.manifest and not isinstance(write, Deleted)
     }

@@ -7,7 +7,8 @@ from kschedx.input.files.load import read_files
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.cluster.workloads.managed_by import managed_by
 from kschedx.replay.apiserver.objects.documents import metadata_of
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.objects.version import Version
+from kschedx.replay.apiserver.write import Stored
 from tests.changes.detection.manifests import deployment, manifest, messages, running, saved
 from tests.changes.detection.recordings import merged, report_of, risks_of, tried
 
@@ -87,7 +88,7 @@ def test_the_removal_of_a_force_option_is_forced(live, mode, expected, cluster_o
 def test_a_change_of_an_option_reaches_the_later_commands():
     old, new = (metadata_of(claim(each)) for each in ({POLICY: "keep"}, {}))
 
-    assert Write(old, new).has_relevant_change
+    assert Stored(Version(old), Version(new)).has_relevant_change
 
 
 @pytest.mark.parametrize("only", ["", "add"])

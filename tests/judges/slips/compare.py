@@ -50,7 +50,7 @@ def problems(item, minor):
     write = Server(Snapshot(), Release(minor)).send(
         named, WriteMethod(verb=Verb.CREATE, is_strict=True)
     )
-    return [each.message for each in write.refusals]
+    return [each.message for each in write.validation.refusals]
 
 
 def compare(recorded, minor):

@@ -138,7 +138,7 @@ class FaultLocation(Record, dict=True):
         for command in self.result.commands:
             for write in command.end.request.refused_writes:
                 if write.name in self._refused_objects:
-                    fields += suspects.fields_for_invalid(write.refusals[0])
+                    fields += suspects.fields_for_invalid(write.first_refusal)
         for analysis in self._rollouts_at_risk():
             for refusal in analysis.run.refusals:
                 fields += suspects.fields_for_refusal(refusal)

@@ -83,7 +83,7 @@ class CorrectableChange(Record, dict=True):
         writes = {part.name: part.write for part in self.parts}.values()
         work = 0
         for write in writes:
-            field_count = len(list(leaves_in(write.after))) if write.new else 0
+            field_count = len(list(leaves_in(write.after.document))) if write.after.typed else 0
             work += max(Units.FIX_TRIED, Units.FIELD_CHECKED * field_count)
         return work
 
@@ -138,7 +138,7 @@ class BlameSearch(Record, dict=True):
         issue = self.issue
         write = part.write
         if is_about_request(issue):  # a write is refused, or one of its fields is dropped
-            return bool(write.mistakes) and self.at_fault.has_object(part.name)
+            return bool(write.validation.mistakes) and self.at_fault.has_object(part.name)
         if issue.code is RiskCode.NO_ENDPOINTS:
             links_service_to_pods = not {"labels", "ports", "selector"}.isdisjoint(part.path)
             return links_service_to_pods and self.at_fault.has_object(part.name)
@@ -146,8 +146,9 @@ class BlameSearch(Record, dict=True):
             return False
         if part.name in issue.objects:
             # The write or deletion of the harmed workload as a whole is too obvious to blame.
-            return bool(part.path) or not isinstance(write.old or write.new, Workload | Pod)
-        if isinstance(write.new, Workload) and issue.code is not RiskCode.DATA_LOSS:
+            item = write.before.typed or write.after.typed
+            return bool(part.path) or not isinstance(item, Workload | Pod)
+        if isinstance(write.after.typed, Workload) and issue.code is not RiskCode.DATA_LOSS:
             # Another workload can take the room, whatever its namespace.
             return part.treatment is Treatment.SIMULATED
 
@@ -168,7 +169,7 @@ class BlameSearch(Record, dict=True):
             not self.at_fault.has_part(part),
             not (is_in_harmed_object or part.is_deletion),
             part.treatment is not Treatment.SIMULATED,
-            isinstance(part.write.old, Node),
+            isinstance(part.write.before.typed, Node),
         )
 
     def helps(self, corrections: Sequence[FieldCorrection]) -> bool:

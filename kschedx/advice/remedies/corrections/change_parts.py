@@ -33,7 +33,7 @@ from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.merging.differences import FieldChange
 from kschedx.replay.apiserver.objects.named import kind_of_manifest
 from kschedx.replay.apiserver.validation.fields import with_other_quotes
-from kschedx.replay.apiserver.write import Write, schema_in
+from kschedx.replay.apiserver.write import Deleted, Write, schema_in
 
 _MAX_VALUE_LENGTH: Final = 60
 """A value with more characters than this is not quoted in a sentence."""
@@ -71,9 +71,10 @@ class ChangePart(Record):
         """The field's value after the change; None if the change removes the field."""
         manifest = self.write.named and self.write.named.manifest
         # What the server cannot read is missing from `after`, so only the manifest has it.
-        has_unreadable_fields = self.write.is_malformed or bool(_unreadable_fields(self.write))
-        document = manifest if manifest and has_unreadable_fields else self.write.after
-        return field_at(document, self.path)
+        is_malformed = self.write.validation.is_malformed
+        has_unreadable_fields = is_malformed or bool(_unreadable_fields(self.write))
+        document = manifest if manifest and has_unreadable_fields else self.write.after.document
+        return field_at(document, self.path) if document else None
 
     @property
     def requoted_value(self) -> Any:
@@ -93,7 +94,7 @@ class ChangePart(Record):
 
     @property
     def is_deletion(self) -> bool:
-        return not self.path and self.write.is_deletion
+        return not self.path and isinstance(self.write, Deleted)
 
     @property
     def is_addition(self) -> bool:
@@ -116,8 +117,8 @@ class ChangePart(Record):
     @property
     def treatment(self) -> Treatment:
         """What the assessment makes of this field, such as whether its effect is simulated."""
-        default = Treatment.SIMULATED if self.write.new else Treatment.ASSUMED
-        return treatment_at(schema_in(self.write.after or {}), self.path, default)
+        default = Treatment.SIMULATED if self.write.after.typed else Treatment.ASSUMED
+        return treatment_at(schema_in(self.write.after.document), self.path, default)
 
     @property
     def is_unknown_field(self) -> bool:
@@ -125,12 +126,12 @@ class ChangePart(Record):
         return any(
             mistake.fault is ValidationFault.UNKNOWN_FIELD
             and _is_within(self.path, path_from_segments(mistake.path))
-            for mistake in self.write.mistakes
+            for mistake in self.write.validation.mistakes
         )
 
     def schema_at(self, path: Path) -> Schema:
         """Return the schema of a field of the part's object."""
-        schema = schema_in(self.write.after or {})
+        schema = schema_in(self.write.after.document)
         for segment in path:
             schema = schema.item if is_list_segment(segment) else schema.of(segment)
         return schema
@@ -143,9 +144,10 @@ class ChangePart(Record):
     def may_show(self, value: Any) -> bool:
         """Return whether a value of this field can be printed, as nothing in it may be secret."""
         named = self.write.named
-        if self.write.is_malformed and isinstance(self.new, bool) and not (named and named.file):
+        is_malformed = self.write.validation.is_malformed
+        if is_malformed and isinstance(self.new, bool) and not (named and named.file):
             return False  # it is not known whether the user wrote true, yes or on
-        document = self.write.after or dict((named and named.manifest) or {})
+        document = self.write.after.document or dict((named and named.manifest) or {})
         return all(is_safe_to_show(document, *leaf) for leaf in leaves_in(value, self.path))
 
     def undoing_corrections(self) -> tuple[FieldCorrection, ...]:
@@ -166,7 +168,9 @@ class ChangePart(Record):
         """Yield the part's new values that should name something in the cluster, but do not."""
         old_leaves = set(leaves_in(self.old, self.path))
         for path, value in leaves_in(self.new, self.path):
-            naming_field = NamingField(self.write.after, path, self.name.namespace, cluster)
+            naming_field = NamingField(
+                self.write.after.document, path, self.name.namespace, cluster
+            )
             if (path, value) not in old_leaves and naming_field.is_dangling:
                 yield naming_field
 
@@ -175,9 +179,8 @@ class ChangePart(Record):
 
         That value is empty unless the server's message lists a similar one.
         """
-        refusals = [
-            (path_from_segments(mistake.path), mistake.why) for mistake in self.write.mistakes
-        ]
+        mistakes = self.write.validation.mistakes
+        refusals = [(path_from_segments(mistake.path), mistake.why) for mistake in mistakes]
         in_part = [(path, why) for path, why in refusals if path and _is_within(path, self.path)]
         charge_ahead(Units.FIELD_PASSED * len(refusals) * (len(in_part) + 1))
         for path, why in in_part:
@@ -239,7 +242,7 @@ def _split(whole: ChangePart) -> list[ChangePart]:
     charge_ahead(Units.FIELD_PASSED * len(unreadable) ** 2)
     if write.is_unchanged:
         return unreadable
-    if write.is_deletion or write.before is None or write.after is None:
+    if not (write.before.document and write.after.document):
         return [whole, *unreadable]
 
     segment_count = sum(len(change.path) for change in write.changes)
@@ -261,7 +264,7 @@ def _unreadable_fields(write: Write) -> list[InvalidField]:
     """
     return [
         mistake
-        for mistake in write.mistakes
+        for mistake in write.validation.mistakes
         if mistake.meant or mistake.is_superfluous or mistake.fault is ValidationFault.UNKNOWN_FIELD
     ]
 
@@ -290,7 +293,7 @@ def _path_of_part(change: FieldChange, write: Write) -> Path:
     That is the outermost field that is added, removed or replaced as a whole. For example, all the
     fields of a new container are one part.
     """
-    schema = schema_in(write.after or {})
+    schema = schema_in(write.after.document)
     for length, segment in enumerate(change.path, 1):
         path = change.path[:length]
         # In a list, these are the fields that identify an item, such as a container's name.
@@ -298,18 +301,18 @@ def _path_of_part(change: FieldChange, write: Write) -> Path:
         schema = schema.item if is_list_segment(segment) else schema.of(segment)
         inner_changes = _changes_within(path, write)
         if is_list_segment(segment):
-            old_list = field_at(write.before, path[:-1]) or ()
-            new_list = field_at(write.after, path[:-1]) or ()
+            old_list = field_at(write.before.document, path[:-1]) or ()
+            new_list = field_at(write.after.document, path[:-1]) or ()
             if not merge_keys and len(old_list) != len(new_list):
                 return path[:-1]  # the indexes have shifted, so the whole list is one part
             # The item is another one if its key changes or, without keys, if its whole value does.
             identity_path = merge_keys[:1]
             if any(inner.path[length:] == identity_path for inner in inner_changes):
                 return path
-        is_added = field_at(write.before, path) is None and all(
+        is_added = field_at(write.before.document, path) is None and all(
             inner.old is None for inner in inner_changes
         )
-        if is_added or field_at(write.after, path) is None:
+        if is_added or field_at(write.after.document, path) is None:
             return path
     return change.path
 
@@ -320,7 +323,7 @@ def _old_value(path: Path, write: Write) -> Any:
     A snapshot lacks some fields. Their values come from the comparison with the last applied
     manifest.
     """
-    old = field_at(write.before, path)
+    old = field_at(write.before.document, path)
     if old is None:
         for change in _changes_within(path, write):
             old = with_field(old, change.path[len(path) :], change.old)

@@ -6,9 +6,9 @@ values. A part is a changed field, or a whole write or deletion. It is a "mistak
 want it as it is, for example because it names nothing. Each fix is tested by assessing the whole
 change again.
 
-A part without a `path` is a whole write or deletion. `write.mistakes` is something else than a
-mistake in the above sense: the fields that the API server refuses or drops. A part's `treatment` is
-SIMULATED if the assessment simulates its effect.
+A part without a `path` is a whole write or deletion. `validation.mistakes` is something else than
+a mistake in the above sense: the fields that the API server refuses or drops. A part's `treatment`
+is SIMULATED if the assessment simulates its effect.
 """
 
 from collections.abc import Iterator, Sequence
@@ -192,7 +192,7 @@ class _Search(Record):
         """
         if self.blame.issue.code is RiskCode.REFUSED:
             return False
-        if any(part.is_deletion or isinstance(part.write.old, Node) for part in parts):
+        if any(part.is_deletion or isinstance(part.write.before.typed, Node) for part in parts):
             return False
         # The effect of leaving out a field is known only if that field is simulated.
         if any(part.treatment is not Treatment.SIMULATED for part in parts):
@@ -237,7 +237,8 @@ class _Search(Record):
     def _blocks_other_command(self, parts: Sequence[ChangePart]) -> bool:
         """Return whether the parts are not in workloads, and get another command stuck."""
         changes_workload = any(
-            isinstance(part.write.new or part.write.old, Workload) for part in parts
+            isinstance(part.write.after.typed or part.write.before.typed, Workload)
+            for part in parts
         )
         return self.blame.issue.code is RiskCode.STUCK and not changes_workload
 
@@ -251,7 +252,8 @@ class _Search(Record):
         if isinstance(issue, Doubt):  # the new name may well exist
             return part.is_typo
         if not part.path:  # a whole write or deletion
-            is_deliberate_kind = isinstance(part.write.old, Namespace | Node | Pod | Workload)
+            old = part.write.before.typed
+            is_deliberate_kind = isinstance(old, Namespace | Node | Pod | Workload)
             return (part.is_deletion and not is_deliberate_kind) or part.name.kind in CONFIG_KINDS
         # A change of an immutable field may be wanted, and a workaround can make it.
         if issue.topic is RiskTopic.IMMUTABLE_FIELD:
@@ -262,7 +264,7 @@ class _Search(Record):
             or part.name.kind in CONFIG_KINDS
         ):
             return True
-        if isinstance(part.write.old, Node):
+        if isinstance(part.write.before.typed, Node):
             return part.is_typo
         if change.wrong_names(part):
             # A new reference may be right, and only its object is yet to be created.
@@ -299,7 +301,7 @@ class _Search(Record):
         deleted_names = {part.name.name for part in self.blame.change.parts if part.is_deletion}
         for part in self._related_parts():
             corrections = list(_correct_refused_fields(part))
-            if not part.write.mistakes:
+            if not part.write.validation.mistakes:
                 corrections += self._correct_wrong_names(part, deleted_names)
             for misspelling, replacement in corrections:
                 by_misspelling.setdefault(misspelling, []).append(replacement)
@@ -346,14 +348,14 @@ class _Search(Record):
                 continue
             ends = (command.end for command in result.commands)
             line = next((end.command.line for end in ends if write in end.writes), 0)
-            part = ChangePart(write, line, known.path, field_at(write.after, known.path))
+            part = ChangePart(write, line, known.path, field_at(write.after.document, known.path))
             correction = FieldCorrection(write.name, line, known.path, known.value)
             yield [ReplacedPart(part, (correction,))]
 
     def _raised_limits(self) -> Iterator[ReplacedPart]:
         """Yield a higher limit for each request that the change has raised above its limit."""
         for part in self.blame.suspects:
-            if not part.write.mistakes or part.path[-3:-1] != ("resources", "requests"):
+            if not part.write.validation.mistakes or part.path[-3:-1] != ("resources", "requests"):
                 continue
             resource = part.path[-1]
             limit_path = (*part.path[:-2], "limits", resource)
@@ -378,7 +380,8 @@ class _Search(Record):
             is_claim = (
                 part.name.kind == "PersistentVolumeClaim" and part.name.namespace in namespaces
             )
-            if part.write.mistakes or (part.write.new and (part.name in harmed or is_claim)):
+            is_near_harm = part.write.after.typed and (part.name in harmed or is_claim)
+            if part.write.validation.mistakes or is_near_harm:
                 yield part
 
     def _with_same_changes(self, parts: Sequence[ChangePart]) -> list[ChangePart]:
@@ -447,7 +450,7 @@ def _correct_key_or_quotes(part: ChangePart) -> Iterator[ReplacedPart]:
     """Yield a refused field of a manifest with its right name, place or quotes, or left out."""
     # A correction without a value leaves the field out.
     removal = FieldCorrection(part.name, part.line, part.path)
-    for refusal in part.write.mistakes:
+    for refusal in part.write.validation.mistakes:
         if path_from_segments(refusal.path) != part.path:
             continue
         if refusal.is_superfluous:

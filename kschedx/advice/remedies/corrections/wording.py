@@ -397,7 +397,7 @@ def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iter
     cluster = change.result.before
     retained = []
     for part in parts:
-        claim = part.write.old
+        claim = part.write.before.typed
         if not (part.is_deletion and isinstance(claim, PersistentVolumeClaim)):
             continue
         volume = cluster.get(PersistentVolume, claim.spec.volume_name)

@@ -26,6 +26,7 @@ from kschedx.changes.deploy.kubectl.reader import parse_yaml
 from kschedx.changes.deploy.selection import parse_selection
 from kschedx.replay.apiserver.objects.documents import containers_in, pod_spec_in
 from kschedx.replay.apiserver.objects.partial_copies import as_partial_copy
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.server import Server
 
 VIEW_LAST_APPLIED: Final = "apply view-last-applied"
@@ -74,7 +75,8 @@ class PatchedCopy(Record):
         stored = server.document(item)
         # Every stored container has an image, so its absence shows that the input was cut down.
         has_images = all(container.get("image") for container in containers_in(stored))
-        if pod_spec_in(stored) and not (server.is_whole(item) and has_images):
+        is_complete = has_images and server.knowledge_of(item) is Knowledge.WHOLE
+        if pod_spec_in(stored) and not is_complete:
             document = as_partial_copy(item, stored, document, server.snapshot)
         return json.dumps(document)
 

@@ -28,6 +28,7 @@ from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.method import Verb
 from kschedx.replay.apiserver.objects.documents import pod_spec_in
 from kschedx.replay.apiserver.objects.named import RequestedObject, kind_of_manifest
+from kschedx.replay.apiserver.objects.version import Knowledge
 
 Derive = Callable[[Object, ScriptServer], Value]
 """A function that returns the new manifest for an existing object.
@@ -120,7 +121,8 @@ def parse_expose(call: KubectlCall) -> Derive:
         ports = _service_ports(call, document)
         is_headless = call.text("cluster-ip") == "None"
         if not ports and not is_headless:
-            if not server.is_whole(item):  # a snapshot file omits fields that may have ports
+            # A snapshot file omits fields that may have ports.
+            if server.knowledge_of(item) is not Knowledge.WHOLE:
                 raise UndecidedError(f"the ports of {name} were not read", DoubtCode.NOT_READ)
             raise RefusedError(f"{name} has no port", "add --port")
         spec = {"selector": selector, "ports": ports, "type": call.text("type", "ClusterIP")}

@@ -34,6 +34,7 @@ from kschedx.replay.apiserver.merging.patches import (
     strategically_patched,
 )
 from kschedx.replay.apiserver.objects.documents import containers_in, pod_spec_in
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import schema_in
 
@@ -41,8 +42,7 @@ Edit = Callable[[Value, Object, Server], Any]
 """A function that returns the new version of an object, as plain JSON values.
 
 It gets a copy of the object as such values, which it may change, the typed object, and the API
-server. It raises RefusedError if kubectl would fail, and UndecidedError if the input lacks what it
-needs. `server.is_whole(item)` says whether the input has all fields of the object.
+server. It raises RefusedError if kubectl would fail, and UndecidedError if the input lacks a field.
 """
 ParsedEdit = tuple[Edit, Sequence[str]]
 """A parsed command: its edit, and the arguments that name the objects to edit."""
@@ -226,7 +226,8 @@ def patch(call: KubectlCall, body: Any) -> ParsedEdit:
             return _merge_into(body, document)
         except PatchError as error:
             # The real object may have the field, if it is one that the input leaves out.
-            if not (server.is_whole(item) or type_has_field(type(item), error.pointer)):
+            is_whole = server.knowledge_of(item) is Knowledge.WHOLE
+            if not (is_whole or type_has_field(type(item), error.pointer)):
                 why = f"{error.pointer} of {ObjectName.of(item)} was not read"
                 raise UndecidedError(why, DoubtCode.NOT_READ) from None
             raise _refusal(item, f"cannot be patched: {error}") from None
@@ -299,7 +300,7 @@ def set_env(call: KubectlCall) -> ParsedEdit:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         # A snapshot file has no variables, so it is not known whether a removal changes anything.
-        if None in values.values() and not server.is_whole(item):
+        if None in values.values() and server.knowledge_of(item) is not Knowledge.WHOLE:
             raise UndecidedError(
                 f"the variables of {ObjectName.of(item)} were not read", DoubtCode.NOT_READ
             )

@@ -23,6 +23,7 @@ from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.server import Server
 
 _OUTLINE_MARK: Final = "kschedx.io/outline"
@@ -35,11 +36,11 @@ def last_applied_manifest(item: Object, server: Server) -> Value:
     Raises RefusedError if the object has none, and UndecidedError if that is not known.
     """
     name = ObjectName.of(item)
-    known = server.known.document_of(item)
-    owners = server.known.owners(name, item, known)
+    known = server.known.version_of(item)
+    owners = server.known.owners(name, known)
     if manifest := server.known.last_manifest(name, known, KUBECTL, owners):
         return manifest
-    if known.is_whole:
+    if known.knowledge is Knowledge.WHOLE:
         raise RefusedError(f"{name} has no last applied manifest")
     if owners.own is None or owners.server_side is not False or owners.deploy_tool.keeps_releases:
         problem = f"the input lacks the last applied manifest of {name}"
@@ -70,7 +71,7 @@ class SetLastApplied(ChangingCommand, kw_only=True):
             request.found_objects.append(item)
             name = ObjectName.of(item)
             earlier = last_applied_manifest(item, server)
-            owners = server.known.owners(name, item, server.known.document_of(item))
+            owners = server.known.owners(name, server.known.version_of(item))
             if owners.server_side or owners.deploy_tool.keeps_releases:
                 raise UndecidedError(f"{name} was not last written by a client-side apply")
             server.with_set_last_applied.add(name)

@@ -30,6 +30,7 @@ from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, OTHER_APPLIED_KINDS, Kind
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject, kind_of_manifest
+from kschedx.replay.apiserver.objects.version import Knowledge
 
 _DEFAULT_ALLOWLIST: Final = (
     *("core/v1/ConfigMap", "core/v1/Namespace", "core/v1/PersistentVolume", "core/v1/Pod"),
@@ -123,7 +124,8 @@ def _known_objects(
         yield from ((RequestedObject.of(item), item) for item in items)
         return
     for name in server.known.names_of(kind.name):
-        if known := server.known.document_of_untyped(name):
+        known = server.known.version_of_untyped(name)
+        if known.document:
             yield RequestedObject(kind, name.name, name.namespace), metadata_of(known.document)
 
 
@@ -131,16 +133,17 @@ def _was_applied(named: RequestedObject, item: Object, server: ScriptServer) -> 
     """Return whether an object has the annotation of a client-side apply; None if unknown."""
     stored = server.stored(named)
     known = (
-        server.known.document_of(stored)
+        server.known.version_of(stored)
         if stored
-        else server.known.document_of_untyped(named.object_name)
+        else server.known.version_of_untyped(named.object_name)
     )
-    assert known is not None
-    owners = server.known.owners(named.object_name, stored, known)
+    assert known.document
+    owners = server.known.owners(named.object_name, known)
     if server.known.last_manifest(named.object_name, known, KUBECTL, owners) is not None:
         return True
     # No last manifest is known. That settles the question, unless the input may have omitted it.
-    if known.is_whole or item.metadata.controller or not server.initial.may_lack_fields:
+    is_whole = known.knowledge is Knowledge.WHOLE
+    if is_whole or item.metadata.controller or not server.initial.may_lack_fields:
         return False
     # For these kinds, a saved snapshot records how they were applied. `server_side` is False for a
     # client-side apply, and None if that is not known.

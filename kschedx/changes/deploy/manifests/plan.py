@@ -47,7 +47,8 @@ from kschedx.model.snapshot.admission.unread_fields import unknown_fields_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, ROLLED_OUT
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
 from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.objects.version import Version
+from kschedx.replay.apiserver.write import Deleted, Refused, Write
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with
 
 if TYPE_CHECKING:
@@ -164,7 +165,7 @@ class ApplyPlan(Record, dict=True):
     @property
     def writes(self) -> list[Write]:
         """All writes, and then the deletions."""
-        deletions = (Write(item, None) for item in self.pruned)
+        deletions = (Deleted(Version(item)) for item in self.pruned)
         return [*self.sync.writes.values(), *deletions, *self.pruned_unread]
 
     def tool_of(self, stored: Object) -> DeployTool:
@@ -209,7 +210,7 @@ class ApplyPlan(Record, dict=True):
             if deletion.name.kind in CONFIG_KINDS:
                 contents[deletion.name.parts] = ConfigContents(exists=False)
         for name, write in self.sync.writes.items():
-            if name.kind in CONFIG_KINDS and not write.refusals:
+            if name.kind in CONFIG_KINDS and not isinstance(write, Refused):
                 before = contents_before(name.parts, self.before)
                 contents[name.parts] = contents_after(write, before, replaces=False)
             # An operator makes a Secret for a resource such as a Certificate.

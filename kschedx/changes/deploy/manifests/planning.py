@@ -44,8 +44,9 @@ from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.method import ApplyMode, WriteMethod
+from kschedx.replay.apiserver.objects.version import Knowledge, Version
 from kschedx.replay.apiserver.server import PROTECTED_NAMESPACES
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Deleted, Write
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with
 
 if TYPE_CHECKING:
@@ -131,10 +132,11 @@ def plan_writes(
     items: list[Object] = []
     for write in writes.values():
         if BY_TYPE[type(write.item)].custom:
-            item = with_unknown_fields(write.item, write.after or {})
+            item = with_unknown_fields(write.item, write.after.document)
             # The running pods already show the effect of the fields that an edit leaves alone.
             is_edit = write.named is not None and write.named.manifest is None
-            is_as_before = is_edit and item == with_unknown_fields(write.item, write.before or {})
+            old_document = write.before.document
+            is_as_before = is_edit and item == with_unknown_fields(write.item, old_document)
             items.append(write.item if is_as_before else item)
         else:
             items.append(write.item)
@@ -283,7 +285,8 @@ def _delayed_deletions(items: Sequence[Object], plan: ApplyPlan) -> Sequence[Obj
     if not holds_room:
         return items
     may_need_room = any(
-        isinstance(write.new, APPLIED_WORKLOADS) and (write.old is None or write.changes_spec)
+        isinstance(write.after.typed, APPLIED_WORKLOADS)
+        and (write.before.typed is None or write.changes_spec)
         for write in plan.sync.writes.values()
     )
     if not may_need_room:
@@ -309,4 +312,4 @@ def _unread_deletions(change: ManifestChange, plan: ApplyPlan) -> Iterator[Write
             named = as_named(manifest)
             # `named.type` is None for a kind that snapshots do not hold.
             if named.type in (None, Service) or name.kind in CONFIG_KINDS:
-                yield Write(None, None, named, manifest.value)
+                yield Deleted(Version(None, manifest.value, Knowledge.MANIFEST_ONLY), named=named)

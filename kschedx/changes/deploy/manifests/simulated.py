@@ -396,7 +396,7 @@ def _object_after_write(manifest: Object, plan: ApplyPlan, server: Release) -> O
     if before is not None:
         write = plan.sync.write_of(manifest)
         # Without a written version, as when the deploy tool skips it, the object stays as it is.
-        return (write and write.new) or before
+        return (write and write.after.typed) or before
     item = apply_defaults(manifest, server)
     if isinstance(item, PersistentVolume):
         # A new volume is Pending, but the volume controller makes it Available at once.

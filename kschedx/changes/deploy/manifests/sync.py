@@ -40,7 +40,7 @@ from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.named import RequestedObject, kind_of_manifest
 from kschedx.replay.apiserver.server import Server
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Refused, Write
 
 _POLICIES: Final = tuple(kind.kind_name for kind in (LimitRange, ResourceQuota, StorageClass))
 """The kinds that the API server consults when it admits other objects. They are written first."""
@@ -173,7 +173,7 @@ class Sync(Record, dict=True):
     def writes(self) -> Mapping[ObjectName, Write]:
         """The write of each manifest, including refused ones.
 
-        If the tool deletes an object and creates it again, the write's `old` is None.
+        If the tool deletes an object and creates it again, the write has no version `before`.
         """
         if self.known_writes is not None:
             return self.known_writes
@@ -189,7 +189,9 @@ class Sync(Record, dict=True):
         # A later write may have freed the node port of a refused Service, and the tools try again.
         services = [manifest for manifest in in_order if manifest.kind == Service.kind_name]
         refused = [
-            service for service in services if _is_refused(writes.get(ObjectName(*service.key)))
+            service
+            for service in services
+            if isinstance(writes.get(ObjectName(*service.key)), Refused)
         ]
         return writes | dict(self._write_all(refused, server))
 
@@ -257,7 +259,8 @@ class Sync(Record, dict=True):
             write = server.send(named, method, last.value if last else None)
             # An immutable field, for example, cannot be updated.
             cannot_update = any(
-                refusal.fault is ValidationFault.COMBINATION for refusal in write.refusals
+                refusal.fault is ValidationFault.COMBINATION
+                for refusal in write.validation.refusals
             )
             recreates = options.has(tool.force) and (cannot_update or method.verb is Verb.REPLACE)
             if not recreates:
@@ -279,7 +282,7 @@ def as_named(manifest: Manifest) -> RequestedObject:
 
 def recreated_claims(writes: Iterable[Write], stored: Snapshot) -> list[PersistentVolumeClaim]:
     """Return the stored PersistentVolumeClaims that the writes delete and create again."""
-    created = (write.new for write in writes if write.old is None)
+    created = (write.after.typed for write in writes if write.before.typed is None)
     keys = (key_of(item) for item in created if isinstance(item, PersistentVolumeClaim))
     return [claim for key in keys if (claim := stored.get(PersistentVolumeClaim, key))]
 
@@ -291,10 +294,6 @@ def _is_converted_by_flux(manifest: Manifest) -> bool:
     """
     is_built_in = (manifest.api_version, manifest.kind) in served_kinds()
     return is_built_in and manifest.kind not in _SENT_AS_WRITTEN_BY_FLUX
-
-
-def _is_refused(write: Write | None) -> bool:
-    return write is not None and bool(write.refusals)
 
 
 def _metadata_added_by(tool: DeployTool, example: Object | None) -> Value:

@@ -42,6 +42,7 @@ from kschedx.model.snapshot.admission.defaults import apply_defaults, with_refer
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.apiserver.write import Refused
 
 
 def find_targets(sync: Sync, others: Iterable[Target] = ()) -> tuple[Target, ...]:
@@ -131,14 +132,14 @@ def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
     place = sync.manifests.source(manifest)
     if write is None and before is not None:  # the deploy tool skips this manifest
         return Target(before, before, name, place, SAME)
-    problems = write.refusals if write else []
+    problems = write.validation.refusals if write else []
     # COMBINATION: a value conflicts with the stored object, or with the workload's other settings.
     refused = tuple(problem for problem in problems if problem.fault is ValidationFault.COMBINATION)
-    if write is None or write.old is None or before is None:
+    if write is None or write.before.typed is None or before is None:
         # The object is new, or the tool deletes it and creates it again.
         item = apply_defaults(manifest, sync.release)
-        if isinstance(item, Workload) and write and isinstance(write.new, Workload):
-            item = item.with_templates_of(write.new)
+        if isinstance(item, Workload) and write and isinstance(write.after.typed, Workload):
+            item = item.with_templates_of(write.after.typed)
         return Target(item, None, name, place, NEW, refused, replaces=before)
     # An update gives no new pod to a bare pod, nor to a Job if the update is refused.
     keeps_pods = runs_to_completion(before) and (problems or isinstance(before, Pod))
@@ -151,7 +152,7 @@ def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
         place,
         difference_of(before, item),
         refused,
-        overwrites=tuple(field.removeprefix("spec.") for field in write.overwrites),
+        overwrites=tuple(field.removeprefix("spec.") for field in write.validation.overwrites),
         # The name of the apply that fails on the conflict, such as "helm upgrade"; empty if none.
         conflicts=sync.owners(before).deploy_tool.stops_at_conflicts if has_conflict else "",
     )
@@ -195,9 +196,9 @@ def _next_jobs(sync: Sync) -> Iterator[Target]:
             continue
         write = sync.write_of(manifest)
         cron_job = manifest
-        if write and write.new and not write.refusals:
+        if write and write.after.typed and not isinstance(write, Refused):
             # The merged version also has the fields that only the cluster states.
-            cron_job = cast("CronJob", write.new)
+            cron_job = cast("CronJob", write.after.typed)
         job = apply_defaults(cron_job.next_run(), sync.release)
         job = with_unread_fields_of(job, cron_job, sync.stored.as_read or sync.stored)
         place = sync.manifests.source(manifest)

@@ -300,7 +300,8 @@ class _Planner:
         """Return the resource as the cluster stores it after its manifest is applied."""
         stored = self._cluster.get(type(item), key_of(item))
         write = self._sync.write_of(item)
-        if stored is None or write is None or not isinstance(new := write.new, CustomResource):
+        new = write.after.typed if write else None
+        if stored is None or not isinstance(new, CustomResource):
             return stored or item
         annotations = {**new.metadata.annotations, **item.metadata.annotations}
         metadata = replace(item.metadata, labels=new.labels, annotations=annotations)

@@ -41,7 +41,7 @@ from kschedx.model.cluster.workloads.ownership import Owner, workload_kind
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import key_of
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Deleted, Write
 from kschedx.replay.simulate.effect import BARE_POD, Effect
 from kschedx.replay.simulate.effect_reader import (
     WorkloadPods,
@@ -161,11 +161,12 @@ def _deletions_without_effect(change: ChangeResult) -> Iterator[Risk]:
 def _deleted_objects(change: ChangeResult) -> Iterator[tuple[ObjectName, Object, Write]]:
     """Yield what the change deletes, with the CronJobs of each deleted namespace."""
     for write in change.writes:
-        if not write.is_deletion or write.old is None:
+        old = write.before.typed
+        if not isinstance(write, Deleted) or old is None:
             continue
-        yield write.name, write.old, write
-        if isinstance(write.old, Namespace):
-            for _, item in sorted(change.before.in_namespace(CronJob, write.old.name).items()):
+        yield write.name, old, write
+        if isinstance(old, Namespace):
+            for _, item in sorted(change.before.in_namespace(CronJob, old.name).items()):
                 yield ObjectName.of(item), item, write
 
 

@@ -100,7 +100,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     written = _written_budgets(change) if change.looks_ahead else set()
     # A new workload need not be a target. A Helm hook, for example, is not.
     creates_workload = any(
-        isinstance(write.new, Workload) and write.old is None for write in change.writes
+        isinstance(write.after.typed, Workload) and write.before.typed is None
+        for write in change.writes
     )
     if not (written or change.targets or (change.looks_ahead and creates_workload)):
         return iter(())
@@ -173,7 +174,11 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
     budgets = change.world.snapshot.all(PodDisruptionBudget)
     index = BudgetIndex(budgets)
     # Some created objects, such as hooks, are not targets.
-    items = {write.name: write.new for write in change.writes if write.new and write.old is None}
+    items = {
+        write.name: write.after.typed
+        for write in change.writes
+        if write.after.typed and write.before.typed is None
+    }
     items |= {target.shown_name: target.item for target in change.targets}
     new_jobs = {
         name: item

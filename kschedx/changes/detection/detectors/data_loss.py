@@ -163,9 +163,12 @@ def _describe_claims_of_stateful_set(
         # Under the policy Delete, the set becomes the owner again of the claims of wanted pods.
         has_wanted_pod = any(claim in claims for claim in claims_by_ordinal(item, before))
         is_policy_needed = has_wanted_pod and deletes_claims_with_set(item)
-        deletions = (write for write in change.writes if write.name == name and write.new is None)
+        deletions = (
+            write for write in change.writes if write.name == name and write.after.typed is None
+        )
         as_deleted = next(
-            (write.old for write in deletions if isinstance(write.old, Workload)), item
+            (write.before.typed for write in deletions if isinstance(write.before.typed, Workload)),
+            item,
         )
         if not (has_wanted_pod and deletes_claims_with_set(as_deleted)):
             reason = f"it is still {inflect(len(claims), 'its', 'their')} owner"

@@ -48,7 +48,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
 
     # A write may set or lower the activeDeadlineSeconds of a running Job.
     for write in change.writes:
-        seconds = seconds_to_new_deadline(write.old, write.new, change.before)
+        seconds = seconds_to_new_deadline(write.before.typed, write.after.typed, change.before)
         # An earlier deadline passes during the simulation, which then shows the Job's failure.
         if seconds is not None and seconds > CONTROLLER_SECONDS:
             clause = f"{write.name} would fail unless it completes within {format_rounded(seconds)}"

@@ -93,8 +93,8 @@ def _command_doubts(change: ChangeResult) -> Iterator[Doubt]:
         for doubt in command.end.request.doubts:
             yield replace(doubt, line=command.line)
         for write in command.end.writes:
-            if write.doubts:
-                message = f"{write.name}: {write.doubts[0].message}"
+            if write.validation.doubts:
+                message = f"{write.name}: {write.validation.doubts[0].message}"
                 code = DoubtCode.MAY_BE_REFUSED
                 yield Doubt(message, line=command.line, code=code, objects=(write.name,))
     if change.commands:
@@ -120,9 +120,11 @@ def _new_webhook_doubts(commands: Sequence[CommandResult]) -> Iterator[Doubt]:
                 del resources_by_webhook[webhook]
                 message = f"{webhook} may refuse {without_api_group(write.name)}"
                 yield Doubt(message, line=command.line, code=DoubtCode.POLICY, objects=(webhook,))
-            is_webhook = write.name.kind.endswith("WebhookConfiguration") and write.after
-            if is_webhook and write.old is None:
-                resources_by_webhook[write.name] = intercepted_resources(write.after or {}) or set()
+            is_webhook = write.name.kind.endswith("WebhookConfiguration") and write.after.document
+            if is_webhook and write.before.typed is None:
+                resources_by_webhook[write.name] = (
+                    intercepted_resources(write.after.document) or set()
+                )
 
 
 def _start_doubts(
@@ -158,7 +160,9 @@ def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
     initial_store = change.world.initial.store
     cluster = change.before
     written_owners = (
-        Owner.of(write.old) for write in change.writes if write.old and not write.is_unchanged
+        Owner.of(write.before.typed)
+        for write in change.writes
+        if write.before.typed and not write.is_unchanged
     )
     affected_owners = (effect.owner for effect in change.effects)
     for owner in dict.fromkeys((*written_owners, *affected_owners)):

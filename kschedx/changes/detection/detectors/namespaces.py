@@ -24,7 +24,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Deleted, Write
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
@@ -120,8 +120,8 @@ def _deleted_namespaces(writes: Sequence[Write], before: Snapshot) -> list[Objec
     """
     names: set[ObjectName] = set()
     for write in writes:
-        namespace = write.old
-        if not (isinstance(namespace, Namespace) and write.is_deletion):
+        namespace = write.before.typed
+        if not (isinstance(namespace, Namespace) and isinstance(write, Deleted)):
             continue
         may_have_existed = before.get(Namespace, namespace.name) or not before.read(Namespace)
         if may_have_existed and not namespace.metadata.deletion_timestamp:

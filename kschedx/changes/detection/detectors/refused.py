@@ -26,7 +26,7 @@ from kschedx.changes.verdicts.risk import (
 )
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.snapshot.snapshot import Source
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Deleted, Refused, Write
 from kschedx.rows.row import Label, Row
 
 
@@ -84,7 +84,7 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
                 if isinstance(error, RefusedWriteError)
                 else end.request.refused_writes
             )
-            refused_fields = tuple((write.name, write.refusals[0].field) for write in writes)
+            refused_fields = tuple((write.name, write.first_refusal.field) for write in writes)
             yield replace(risk, refused=refused_fields)
         # A read-only command can end a script too, such as `kubectl diff` under `set -e`.
         # One that `never_ends` is left to the detector `stuck`.
@@ -114,12 +114,12 @@ def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:
     }
     for write in writes:
         # Helm's merge may take defaults out of the typed object, which the server fills in again.
-        keeps_fields = write.old and write.is_fully_compared and not write.changes
-        if write.refusals or (keeps_fields and not write.starts_rollout):
+        keeps_fields = write.before.typed and write.is_fully_compared and not write.changes
+        if isinstance(write, Refused) or (keeps_fields and not write.starts_rollout):
             continue
         if not write.may_be_unchanged:
             names_by_verb[_verb_for(write)].append(str(write.name))
-        elif write.old is None and not write.is_fully_compared:
+        elif write.before.typed is None and not write.is_fully_compared:
             # The input does not say whether the object exists.
             names_by_verb["writes"].append(str(write.name))
     clauses = [f"{verb} {join_few_names(names)}" for verb, names in names_by_verb.items() if names]
@@ -128,22 +128,21 @@ def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:
 
 
 def _verb_for(write: Write) -> str:
-    new = write.new
-    if write.is_deletion:
+    new = write.after.typed
+    if isinstance(write, Deleted):
         return "deletes"
     if write.starts_rollout and isinstance(new, Rollable) and new.replaces_pods and not new.paused:
         return "rolls out"
-    # `old` is the typed object before the write, and `before` its document.
-    return "creates" if write.old is None and write.before is None else "changes"
+    return "creates" if write.before.typed is None and not write.before.document else "changes"
 
 
-def _location_rows(error: KschedxError, refused: Sequence[Write]) -> Iterator[Row]:
+def _location_rows(error: KschedxError, refused: Sequence[Refused]) -> Iterator[Row]:
     """Yield the file and the line of each refused field that the error's message mentions."""
     from kschedx.input.files.field_positions import ManifestText
 
     for write in refused:
         named = write.named
-        refusal = write.refusals[0]
+        refusal = write.first_refusal
         if not (named and named.file and f"{write.name}: {refusal.message}" in error.message):
             continue
         text = ManifestText(named.file.name, named.file.text.encode())

@@ -29,7 +29,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     yield from _rollout_side_effects(change)
     for command in change.commands:
         for write in command.end.writes:
-            workload = write.name if isinstance(write.new, PodOwner) else None
+            workload = write.name if isinstance(write.after.typed, PodOwner) else None
             for clause in _mistakes_in(write, is_patch=command.is_patch):
                 yield Risk(RiskCode.SIDE_EFFECT, workload, clause, line=command.line)
     yield from _tiny_memory_risks(change)
@@ -55,10 +55,10 @@ def _rollout_side_effects(change: ChangeResult) -> Iterator[Risk]:
 def _mistakes_in(write: Write, *, is_patch: bool) -> Iterator[str]:
     """Yield a clause for each probable mistake in a write that the API server accepts."""
     # For example, a JSON merge patch replaces the whole list of containers.
-    if is_patch and _has_requests(write.old) and not _has_requests(write.new):
+    if is_patch and _has_requests(write.before.typed) and not _has_requests(write.after.typed):
         yield f"the patch would remove all resource requests of {write.name}"
-    if write.ignored:
-        fields = noun_and_names("unknown field", [ignored.field for ignored in write.ignored])
+    if ignored := write.validation.ignored:
+        fields = noun_and_names("unknown field", [unknown.field for unknown in ignored])
         yield f"the API server would ignore the {fields} of {write.name}"
 
 

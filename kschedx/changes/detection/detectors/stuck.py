@@ -59,7 +59,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         yield Risk.of(code, topic, origin)
     for write in change.writes:
         # The simulation creates a Workload's pods itself, but not those of a kind such as CronJob.
-        if write.dry_run.pod_refusal and not isinstance(write.new, Workload):
+        if write.dry_run.pod_refusal and not isinstance(write.after.typed, Workload):
             name = without_api_group(write.name)
             headline = f"the API server would refuse the pods of {name}"
             origin = RiskOrigin(name, headline, write.dry_run.pod_refusal, about="invalid")

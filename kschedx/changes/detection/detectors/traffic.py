@@ -91,18 +91,18 @@ def _keys_with_new_selector(change: ChangeResult) -> set[str]:
     """Return the keys of the Services whose selector any request changes, if only for a time."""
     keys: set[str] = set()
     for write in change.writes:
-        if not isinstance(write.old, Service):
+        if not isinstance(write.before.typed, Service):
             continue
         if any(difference.path[:2] == ("spec", "selector") for difference in write.changes):
-            keys.add(key_of(write.old))
+            keys.add(key_of(write.before.typed))
     return keys
 
 
 def _relabelled_pods(change: ChangeResult) -> Iterator[Pod]:
     """Yield the existing pods whose labels a request changes."""
     for write in change.writes:
-        old = write.old
-        new = write.new
+        old = write.before.typed
+        new = write.after.typed
         if isinstance(old, Pod) and isinstance(new, Pod) and old.labels != new.labels:
             yield old
 

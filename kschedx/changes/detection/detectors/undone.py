@@ -117,8 +117,8 @@ def _undone_write(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iter
     `is_by_hand` says that a command such as `kubectl patch` makes the write. Otherwise it comes
     from the manifests of a deploy tool, and only an operator can undo it.
     """
-    old = write.old
-    new = write.new
+    old = write.before.typed
+    new = write.after.typed
     custom_owner = operator_of(old) if old else None
     if old is None or isinstance(old, Pod):
         return
@@ -167,10 +167,10 @@ def _changes_applied_field(write: Write, old: Object, snapshot: Snapshot) -> boo
 
     The tool's next apply takes such a write back. `old` is the object before the write.
     """
-    if write.new is None or write.after is None:
+    if write.after.typed is None or not write.after.document:
         return True  # the next apply creates a deleted object again
     owners = field_owners(old, snapshot)
-    schema = schema_in(write.after)
+    schema = schema_in(write.after.document)
     changed_paths = {change.path for change in write.changes}
     # `owners.own` has the fields of the spec that the last apply set, in the form of managedFields.
     if owners.own and any(
@@ -179,7 +179,7 @@ def _changes_applied_field(write: Write, old: Object, snapshot: Snapshot) -> boo
         return True
 
     # The manifest may have any field whose owner is unknown, or that another manager has taken.
-    possibly_applied = fields_of(write.before or as_document(old), schema)
+    possibly_applied = fields_of(write.before.document or as_document(old), schema)
     if owners.own is not None:
         possibly_applied["f:spec"] = owners.others if owners.server_side else {}
     if any(covers_path(possibly_applied, path, schema) for path in changed_paths):
@@ -189,7 +189,7 @@ def _changes_applied_field(write: Write, old: Object, snapshot: Snapshot) -> boo
     if snapshot.original_as_read(old) is None:
         # A saved snapshot lacks fields such as env, so the manifest may set those unseen.
         before = as_document(apply_allow_list(old))
-        after = as_document(apply_allow_list(write.new))
+        after = as_document(apply_allow_list(write.after.typed))
         visible_paths = {change.path for change in differences(before, after, schema)}
         if changed_paths - visible_paths:
             return None

@@ -54,7 +54,7 @@ from kschedx.model.snapshot.kinds import (
     WORKLOADS_BY_NAME,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Deleted, Refused, Write, orphans_dependents
 from kschedx.replay.simulate.controllers.statefulset_claims import deletes_claims_with_set
 from kschedx.rows.row import Row
 
@@ -132,7 +132,9 @@ def _rows_on_input(needs: Sequence[_Need], as_read: Snapshot) -> tuple[Row, ...]
 def _changing_writes(change: ChangeResult) -> Iterator[Write]:
     """Yield the accepted writes and deletions, except those that are known to change nothing."""
     for write in change.writes:
-        if not write.refusals and (write.old is None or write.has_relevant_change):
+        if isinstance(write, Refused):
+            continue
+        if write.before.typed is None or write.has_relevant_change:
             yield write
 
 
@@ -199,31 +201,36 @@ def _needs_of_written_objects(change: ChangeResult) -> Iterator[_Need]:
     """Yield the kinds that may refuse a write, or have the object that it replaces."""
     for write in _changing_writes(change):
         name = write.name
-        if write.is_deletion or isinstance(write.new, Workload):
+        if isinstance(write, Deleted) or isinstance(write.after.typed, Workload):
             continue
-        is_claim = isinstance(write.new, PersistentVolumeClaim)
-        is_created = write.old is None and write.before is None and write.after is not None
+        is_claim = isinstance(write.after.typed, PersistentVolumeClaim)
+        is_created = (
+            write.before.typed is None and not write.before.document and write.after.document
+        )
         if name.namespace and (is_created or (is_claim and write.changes_spec)):
             # A quota can count any kind, but that is rare for other kinds than these.
-            is_usual = is_claim or isinstance(write.new, Pod)
+            is_usual = is_claim or isinstance(write.after.typed, Pod)
             yield _Need(
                 name, ResourceQuota, "a {kind} may refuse {name}", is_usual, is_about_outcome=True
             )
         if name.kind == Service.kind_name:
             if _may_redirect_service(write):
                 yield _Need(name, Service, "{name} may lose its endpoints")
-        elif write.new is not None and write.old is None and name.kind in BY_NAME:
+        elif write.after.typed is not None and write.before.typed is None and name.kind in BY_NAME:
             yield _Need(
-                name, type(write.new), "{name} may exist already, with other values", is_claim
+                name,
+                type(write.after.typed),
+                "{name} may exist already, with other values",
+                is_claim,
             )
 
 
 def _may_redirect_service(write: Write) -> bool:
     """Return whether a write of a Service sets the fields that choose its endpoints."""
-    if write.before is not None:  # the earlier manifest shows what changes
+    if write.before.document:  # the earlier manifest shows what changes
         paths = (change.path for change in write.changes)
         return any(path[:2] in (("spec", "selector"), ("spec", "ports")) for path in paths)
-    return bool(value_at(write.after, "spec")) or any(
+    return bool(value_at(write.after.document, "spec")) or any(
         change.path[:1] == ("spec",) for change in write.changes
     )
 
@@ -232,11 +239,11 @@ def _needs_of_affected_workloads(change: ChangeResult) -> Iterator[_Need]:
     """Yield the kinds of the workloads that an autoscaler or a budget acts on."""
     for write in _changing_writes(change):
         name = write.name
-        if isinstance(write.new, HorizontalPodAutoscaler):
-            for kind in _kinds_of_missing_target(write.new, change.world.snapshot):
+        if isinstance(write.after.typed, HorizontalPodAutoscaler):
+            for kind in _kinds_of_missing_target(write.after.typed, change.world.snapshot):
                 yield _Need(name, kind, "a {kind} may be scaled by {name}")
-        elif isinstance(write.new, PodDisruptionBudget):
-            selector = write.new.spec.selector
+        elif isinstance(write.after.typed, PodDisruptionBudget):
+            selector = write.after.typed.spec.selector
             pods = pods_in_namespace(change.before, name.namespace)
             selected = (pod for pod in pods if may_match(selector, pod.labels))
             for kind in _kinds_of_missing_owners(selected, change.before):
@@ -248,7 +255,8 @@ def _needs_of_manifests(change: ChangeResult) -> Iterator[_Need]:
     if change.manifest_doubts is None:
         return
     for write in _changing_writes(change):
-        if (write.new or write.old) and not isinstance(write.new, Workload):
+        new = write.after.typed
+        if (new or write.before.typed) and not isinstance(new, Workload):
             yield _Need(write.name, Pod, "a {kind} may be harmed by the change of {name}")
     for target in change.targets:
         old = target.before
@@ -289,8 +297,8 @@ def _needs_of_deletions(change: ChangeResult) -> Iterator[_Need]:
         for kind in _kinds_of_missing_owners(pods, change.before):
             yield _Need(name, kind, _GOES_ALONG)
     for write in _changing_writes(change):
-        old = write.old
-        if write.new is not None or write.orphans:
+        old = write.before.typed
+        if write.after.typed is not None or orphans_dependents(write):
             continue
         # If the set has pods, `lost_unread_claims` names its claims.
         is_idle_set = (
@@ -302,7 +310,7 @@ def _needs_of_deletions(change: ChangeResult) -> Iterator[_Need]:
 
 def _deleted_operator_resources(change: ChangeResult) -> Iterator[ObjectName]:
     """Yield the deleted resources for which an operator or Volcano has made pods."""
-    names = [write.name for write in change.writes if write.is_deletion]
+    names = [write.name for write in change.writes if isinstance(write, Deleted)]
     for command in change.commands:
         names += command.end.request.deleted_untracked_names
     for name in names:
@@ -317,8 +325,9 @@ def _needs_of_later_runs(change: ChangeResult) -> Iterator[_Need]:
     effect = "a {kind} may lose its next run by the change of {name}"
     rules = (LimitRange, Namespace, PriorityClass, ResourceQuota, RuntimeClass, ServiceAccount)
     for write in _changing_writes(change):
-        item = write.new or write.old
-        is_new_class = write.old is None and not isinstance(item, LimitRange | ResourceQuota)
+        item = write.after.typed or write.before.typed
+        is_created = write.before.typed is None
+        is_new_class = is_created and not isinstance(item, LimitRange | ResourceQuota)
         if isinstance(item, rules) and not is_new_class:
             yield _Need(write.name, CronJob, effect)
     for address, contents in sorted(change.world.snapshot.rewritten.items()):

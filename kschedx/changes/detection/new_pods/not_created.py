@@ -128,7 +128,7 @@ def _existing_hooks(plan: ApplyPlan) -> Iterator[RiskOrigin]:
             continue
         write = plan.sync.write_of(hook.item)
         changes_immutable_field = write and any(
-            refusal.needs_recreation for refusal in write.refusals
+            refusal.needs_recreation for refusal in write.validation.refusals
         )
         # The hook gets by only if the tool applies it over an unchanged Job that has succeeded.
         if changes_immutable_field or not (tool_applies_hooks and earlier_job.run_counts.succeeded):

@@ -100,7 +100,7 @@ def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
     for write in plan.sync.writes.values():
         account = FieldTreatments(write, cluster)
         may_change_pods = account.role is KindRole.MAY_CHANGE_PODS
-        if write.problems:
+        if write.validation.problems:
             continue  # it is reported as refused, or as possibly refused
         # An object of such a kind is a doubt, unless it is covered elsewhere or cannot affect pods.
         if may_change_pods and (_is_handled(write) or _is_binding_without_pods(write, plan)):
@@ -120,7 +120,9 @@ def _is_binding_without_pods(write: Write, plan: ApplyPlan) -> bool:
         return False
     policy_kind = write.name.kind.replace("Binding", "")
     policy_names = {
-        text_at(binding, "spec.policyName") for binding in (write.before, write.after) if binding
+        text_at(binding, "spec.policyName")
+        for binding in (write.before.document, write.after.document)
+        if binding
     }
     documents = {**(plan.base.documents if plan.base else {}), **plan.manifests.documents}
     policies = [documents.get((policy_kind, "", name)) for name in policy_names]
@@ -169,10 +171,11 @@ def _is_scaled_object(write: Write) -> bool:
 
 def _is_handled(write: Write) -> bool:
     """Return whether a written custom resource is simulated, or gets a doubt of its own."""
-    if write.new is not None:  # kschedx has a type for this kind
-        return bool(BY_TYPE[type(write.new)].custom)
+    if write.after.typed is not None:  # kschedx has a type for this kind
+        return bool(BY_TYPE[type(write.after.typed)].custom)
     kind, _, group = write.name.kind.partition(".")
-    return _is_scaled_object(write) or makes_pods(group, kind, value_at(write.after, "spec"))
+    spec = value_at(write.after.document, "spec")
+    return _is_scaled_object(write) or makes_pods(group, kind, spec)
 
 
 def _undecided_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:

@@ -45,7 +45,9 @@ def problems_with_fault(
 ) -> Iterator[tuple[ObjectName, InvalidField]]:
     """Yield the problems of all writes with this kind of fault, each with its object's name."""
     for name, write in plan.sync.writes.items():
-        yield from ((name, problem) for problem in write.problems if problem.fault is fault)
+        yield from (
+            (name, problem) for problem in write.validation.problems if problem.fault is fault
+        )
 
 
 def invalid_fields(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]:

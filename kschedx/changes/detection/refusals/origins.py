@@ -38,10 +38,10 @@ def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
         origin = replace(_refusal_origin(name, refused), facts=RefusedChange(refused))
         yield RiskTopic.IMMUTABLE_FIELD, origin
     for name, write in plan.sync.writes.items():
-        for unknown in write.ignored:
+        for unknown in write.validation.ignored:
             origin = replace(_refusal_origin(name, unknown, "may"), rows=(_UNKNOWN_FIELD_ROW,))
             yield RiskTopic.UNKNOWN_FIELD, origin
-        for dropped in write.dropped:
+        for dropped in write.validation.dropped:
             headline = f"Flux would silently drop a field of {name}"
             yield (
                 RiskTopic.DROPPED_FIELD,

@@ -21,6 +21,7 @@ from kschedx.replay.apiserver.dry_runs.questions import DryRunQuestion
 from kschedx.replay.apiserver.merging.apply import ManifestToApply
 from kschedx.replay.apiserver.method import ApplyMode, WriteMethod
 from kschedx.replay.apiserver.objects.documents import containers_in, metadata_of
+from kschedx.replay.apiserver.objects.version import Knowledge, Version
 
 _DUMMY_LABEL_VALUE: Final = "dryrun0000"
 _POD_CREATORS: Final = {"CronJob": ("batch/v1", "Job"), "Deployment": ("apps/v1", "ReplicaSet")}
@@ -43,12 +44,11 @@ def merge_patch_for(question: DryRunQuestion, live: Value) -> Value:
     last = question.last or decode_annotation(metadata_of(live), LAST_APPLIED, dict) or {}
     apply = ManifestToApply(
         manifest=question.document,
-        live=live,
+        stored=Version(None, live, Knowledge.WHOLE),
         last=last,
         owners=FieldOwners(),
         method=WriteMethod(tool=KUBECTL, mode=ApplyMode.CLIENT_SIDE),
         kind=None,
-        is_whole=True,
     )
     patch: Value = _merge_patch(live, apply.merged(question.document))
     return patch

@@ -44,9 +44,10 @@ from kschedx.replay.apiserver.dry_runs.earlier_steps import REFUSED_BY_QUOTA, Ea
 from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import pod_spec_in
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.refusals import placeholders_in
-from kschedx.replay.apiserver.write import DryRunResult, Write
+from kschedx.replay.apiserver.write import DryRunResult, Stored, Write
 
 W = TypeVar("W", bound=Workload)
 DryRunVerb = Literal["create", "merge", "apply", "replace", "get"]
@@ -124,27 +125,27 @@ def dry_run_question_for(
     is_edit = proposal.manifest is None  # a command such as `kubectl set image`
     # kubectl scale writes to a subresource, which takes other rights.
     is_scaling = is_edit and [change.path for change in write.changes] == [("spec", "replicas")]
-    if write.is_malformed or is_new_namespace or is_scaling:
+    if write.validation.is_malformed or is_new_namespace or is_scaling:
         return None
 
     verb = _verb_of(method)
-    document = proposal.manifest or proposal.after
+    document = proposal.manifest or proposal.after.document
     last = proposal.last
-    # `is_whole` says that all fields of the old version are known. `is_stored` says that it is the
-    # cluster's object, and not just the last manifest.
-    is_result_exact = proposal.is_whole or is_edit
-    if verb == "merge" and proposal.before and proposal.is_stored and is_result_exact:
+    is_result_exact = proposal.knowledge is Knowledge.WHOLE or is_edit
+    if verb == "merge" and proposal.before.document and is_result_exact:
         # The merge has been computed already, so the patch is the difference of the two versions.
-        document = proposal.after
-        last = proposal.before
+        document = proposal.after.document
+        last = proposal.before.document
 
-    old_templates = templates_of(write.old) if isinstance(write.old, PodOwner) else ()
-    new_templates = templates_of(write.new) if isinstance(write.new, PodOwner) else ()
+    old = write.before.typed
+    new = write.after.typed
+    old_templates = templates_of(old) if isinstance(old, PodOwner) else ()
+    new_templates = templates_of(new) if isinstance(new, PodOwner) else ()
     with_pod = len(new_templates) == 1 and (
         old_templates != new_templates or write.may_hide_rollout
     )
-    creates_pod = with_pod or (isinstance(write.new, Pod) and write.old is None)
-    pod_spec = pod_spec_in(proposal.after) if creates_pod else None
+    creates_pod = with_pod or (isinstance(new, Pod) and old is None)
+    pod_spec = pod_spec_in(proposal.after.document) if creates_pod else None
 
     tool = method.tool or UNKNOWN_TOOL
     usual_manager = _KUBECTL_MANAGERS[verb] if tool in (KUBECTL, UNKNOWN_TOOL) else tool.manager
@@ -183,7 +184,7 @@ def question_for_next_pod(write: Write, first: Snapshot) -> DryRunQuestion:
 
 def _pod_with_new_claims(write: Write, first: Snapshot) -> str:
     """Return the name of a StatefulSet's last pod if any of its claims is missing; else empty."""
-    workload = write.new
+    workload = write.after.typed
     if not (isinstance(workload, Workload) and workload.claim_templates and workload.replicas):
         return ""
     last_pod = f"{workload.name}-{workload.first_ordinal + workload.replicas - 1}"
@@ -227,12 +228,12 @@ def _references_to_new_objects(
 
 
 def with_dry_run_answer(
-    write: Write,
+    write: Stored,
     question: DryRunQuestion,
     answer: DryRunAnswer,
     earlier: EarlierSteps,
     admissions: tuple[Admission, Admission],
-) -> Write:
+) -> Stored:
     """Return the write with the result of its dry run, and with the real server's refusal if any.
 
     `admissions` are kschedx's models of admission before the change and after the earlier steps.
@@ -241,11 +242,11 @@ def with_dry_run_answer(
     result = DryRunResult(warnings=reply.warnings)
 
     # If kschedx's own model refuses the pod for the same reason, the server only confirms that.
-    pod_reply = reply if isinstance(write.new, Pod) else answer.pod_reply
+    pod_reply = reply if isinstance(write.after.typed, Pod) else answer.pod_reply
     codes = replayed_codes(pod_reply) if pod_reply else frozenset()
     admission_before, admission_now = admissions
-    was_replayed = replay_reproduces_refusal(codes, write.new, admission_before)
-    is_confirmed = replay_reproduces_refusal(codes, write.new, admission_now)
+    was_replayed = replay_reproduces_refusal(codes, write.after.typed, admission_before)
+    is_confirmed = replay_reproduces_refusal(codes, write.after.typed, admission_now)
     if pod_reply and is_confirmed:
         result = replace(result, confirmation=_describe_failure(pod_reply))
         if pod_reply is reply:  # the written object is the pod itself, so nothing else is to judge
@@ -261,16 +262,19 @@ def with_dry_run_answer(
     # A write `is_admitted` if it succeeds, or fails only because its name is taken.
     if reply.is_admitted and not (refusal or doubt):
         # The server's acceptance settles the problems that kschedx was not sure of.
-        certain_problems = tuple(problem for problem in write.problems if problem.is_certain)
+        certain_problems = tuple(
+            problem for problem in write.validation.problems if problem.is_certain
+        )
         result = replace(result, is_accepted=True)
         if not is_confirmed:
             result = _with_pod_result(result, question, answer, steps_before_pod)
-        return replace(write, problems=certain_problems, dry_run=result)
+        validation = replace(write.validation, problems=certain_problems)
+        return replace(write, validation=validation, dry_run=result)
     if refusal and question.may_fill_in and _is_about_variable(reply, question.document):
         doubt = f'it refuses a variable that may still be filled in: "{reply.message}"'
     elif refusal:
         invalid = InvalidField("", refusal, fault=ValidationFault.VALUE)
-        return replace(write, problems=(*write.problems, invalid), dry_run=result)
+        return replace(write, validation=write.validation.with_problems([invalid]), dry_run=result)
     return replace(write, dry_run=replace(result, doubt=doubt))
 
 

@@ -44,6 +44,7 @@ from kschedx.replay.apiserver.merging.merge import (
     remove_dropped_fields,
 )
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
+from kschedx.replay.apiserver.objects.version import Knowledge, Version
 from kschedx.replay.apiserver.write import schema_in
 
 _SERVER_DEFAULTS: Final = {
@@ -91,20 +92,21 @@ class ManifestToApply(Record, dict=True):
     """A manifest, and what is known of the object that it is merged into."""
 
     manifest: Value
-    live: Value
-    """The stored object, as plain JSON values."""
+    stored: Version
     last: Value | None
     """The manifest that was applied last, if it is known."""
     owners: FieldOwners
     method: WriteMethod
     kind: type | None
     """The object's Python type; None if snapshots do not hold objects of its kind."""
-    is_whole: bool
-    """Whether `live` has all fields. A snapshot file has only those that affect scheduling."""
 
     @cached_property
     def _schema(self) -> Schema:
         return schema_in(self.manifest)
+
+    @property
+    def _lacks_fields(self) -> bool:
+        return self.stored.knowledge is Knowledge.SNAPSHOT_ONLY
 
     @property
     def _tool(self) -> DeployTool:
@@ -136,7 +138,7 @@ class ManifestToApply(Record, dict=True):
         is_recorded = self.last is not None or self._last_spec_fields is not None
         # kubectl finds what to remove in the object itself. If the whole object has no such record,
         # kubectl removes nothing.
-        return is_recorded or (self.is_whole and self._tool is KUBECTL)
+        return is_recorded or (not self._lacks_fields and self._tool is KUBECTL)
 
     def merged(self, new: Value) -> Value:
         """Return the object after the apply. `new` is the manifest, or a part of it."""
@@ -147,7 +149,7 @@ class ManifestToApply(Record, dict=True):
         # Only a server-side apply spares a dropped field that another manager owns too.
         spared = self._fields_of_others if self._is_server_side else {}
         applied = self._previously_applied_fields
-        remaining = remove_dropped_fields(self.live, applied, spared, new, schema)
+        remaining = remove_dropped_fields(self.stored.document, applied, spared, new, schema)
         merged: Value = merge_manifest(new, remaining, schema, client_side=not self._is_server_side)
         return merged
 
@@ -163,14 +165,15 @@ class ManifestToApply(Record, dict=True):
         if self._is_server_side or self._tool.labels:
             names.append("labels")
         metadata = dict(manifest.get("metadata") or {})
+        stored_metadata = self.stored.document.get("metadata") or {}
         for name in names:
-            if metadata.get(name) is None and (self.live.get("metadata") or {}).get(name):
+            if metadata.get(name) is None and stored_metadata.get(name):
                 metadata[name] = {}
         return manifest | {"metadata": metadata}
 
     @cached_property
     def _fields_by_manager(self) -> dict[str, Fields]:
-        return fields_by_manager(self.live)
+        return fields_by_manager(self.stored.document)
 
     @cached_property
     def _fields_by_other_manager(self) -> dict[str, Fields]:
@@ -201,7 +204,7 @@ class ManifestToApply(Record, dict=True):
         is_first_by_kubectl = self.method.tool is KUBECTL and self.last is None
         if not (stops_at_conflicts and is_first_by_kubectl):
             return False
-        previous_manager = server_side_manager_of(self.live)
+        previous_manager = server_side_manager_of(self.stored.document)
         return bool(previous_manager) and previous_manager != self._manager
 
     @cached_property
@@ -227,7 +230,7 @@ class ManifestToApply(Record, dict=True):
 
     def _removable_spec_fields(self) -> Fields:
         """Return the fields of the stored spec that a manifest has set, or is assumed to have."""
-        live_spec = self.live.get("spec") or {}
+        live_spec = self.stored.document.get("spec") or {}
         schema = self._schema.of("spec")
         owned = self._last_spec_fields
         # After a client-side upgrade by Helm, the fields come from managedFields. That also lists
@@ -273,14 +276,15 @@ class ManifestToApply(Record, dict=True):
         if (
             self.kind is None
             or self.kind in APPLIED_WORKLOADS
-            or (self.is_whole and self.knows_owners)
+            or (not self._lacks_fields and self.knows_owners)
         ):
             return {}
+        stored = self.stored.document
         if issubclass(self.kind, CustomResource):
             removes_all = self.method.removes_if_owner_unknown and self.last is None
             shape = {"spec": shape_of(self.kind.group, self.kind.kind)}
-            return _replaced_pod_settings(shape, self.live, self.manifest, removes_all=removes_all)
-        live = {key: value for key, value in self.live.items() if key not in NON_CONTENT_FIELDS}
+            return _replaced_pod_settings(shape, stored, self.manifest, removes_all=removes_all)
+        live = {key: value for key, value in stored.items() if key not in NON_CONTENT_FIELDS}
         if self.kind in _KINDS_WITH_CLUSTER_SET_FIELDS:
             # Keep what the manifest does not mention, such as the volumeName of a bound claim.
             manifest_spec = self.manifest.get("spec") or {}
@@ -302,7 +306,7 @@ class ManifestToApply(Record, dict=True):
     def _overwritten_paths(self, fields: Fields) -> Iterator[str]:
         """Yield the paths of those `fields` to which the manifest gives another value."""
         without_status: dict[str, Any] = {**self.manifest, "status": {}}
-        return overwritten_fields(fields, self.live, without_status, self._schema)
+        return overwritten_fields(fields, self.stored.document, without_status, self._schema)
 
     def conflicts(self) -> Iterator[InvalidField]:
         """Yield the fields for which a server-side apply fails with a conflict, or may fail."""
@@ -318,7 +322,8 @@ class ManifestToApply(Record, dict=True):
         )
         if self._tool is KUBECTL and not (has_owner_data or self.overwrites):
             # Any changed field may belong to someone else. The first one is enough for a warning.
-            whole_spec = {_SPEC: fields_of(self.live.get("spec"), self._schema.of("spec"))}
+            stored_spec = self.stored.document.get("spec")
+            whole_spec = {_SPEC: fields_of(stored_spec, self._schema.of("spec"))}
             changed = next(self._overwritten_paths(whole_spec), None)
             if changed is not None:
                 why = "may belong to another client, and then the apply needs --force-conflicts"

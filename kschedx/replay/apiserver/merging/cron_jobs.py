@@ -22,6 +22,7 @@ from kschedx.model.snapshot.admission.unread_fields import (
     without_added_annotations,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
 
 
@@ -30,7 +31,7 @@ def with_marked_template(new: PodOwner, proposal: Proposal, cluster: Snapshot) -
 
     `proposal` is the write that has produced `new`, and has the stored CronJob.
     """
-    old = proposal.old
+    old = proposal.before.typed
     if not isinstance(old, PodOwner):
         return with_start_in_template(new, cluster, is_draft=proposal.may_replace_variables)
     fields = _changed_fields(old, new, proposal, cluster)
@@ -49,9 +50,9 @@ def _changed_fields(
     old: PodOwner, new: PodOwner, proposal: Proposal, cluster: Snapshot
 ) -> list[str]:
     """Return the names of the fields in which the two pod templates are known to differ."""
-    if proposal.is_whole or proposal.manifest is None:
-        before = template_in(old, proposal.before) or {}
-        after = template_in(new, proposal.after) or {}
+    if proposal.knowledge is not Knowledge.SNAPSHOT_ONLY or proposal.manifest is None:
+        before = template_in(old, proposal.before.document) or {}
+        after = template_in(new, proposal.after.document) or {}
         return changed_fields(before, after)
     # A snapshot file lacks the dropped fields. It has only annotations that summarize some of them.
     if added := describe_added_settings(old, new, cluster):

@@ -8,7 +8,6 @@ also remembers the manifest that each tool has applied last.
 
 import copy
 from collections.abc import Iterable
-from typing import NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.model.api.convert import WrongTypeError
@@ -24,14 +23,7 @@ from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 from kschedx.replay.apiserver.objects.documents import metadata_of, typed_with_defaults
 from kschedx.replay.apiserver.objects.named import RequestedObject
-
-
-class KnownDocument(NamedTuple):
-    """An object as plain JSON values, with as many of its fields as are known."""
-
-    document: Value
-    is_whole: bool = True
-    """Whether `document` has all fields, and not only those that affect scheduling."""
+from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 
 
 class KnownObjects:
@@ -40,8 +32,8 @@ class KnownObjects:
     def __init__(self, first: Snapshot, release: Release) -> None:
         self._first = first
         self._release = release
-        self._written: dict[ObjectName, KnownDocument | None] = {}
-        """The objects that requests have written. None stands for a deleted object."""
+        self._written: dict[ObjectName, Version] = {}
+        """The objects that requests have written, without typed forms. NO_VERSION if deleted."""
         self._learned: dict[ObjectName, Value] = {}
         """The objects that were passed to `learn`. They take precedence over the snapshot."""
         self._last_manifests: dict[ObjectName, dict[str, Value]] = {}
@@ -65,7 +57,7 @@ class KnownObjects:
         """Return whether a simulated request has written or deleted the object."""
         return name in self._written
 
-    def store(self, name: ObjectName, known: KnownDocument) -> None:
+    def store(self, name: ObjectName, known: Version) -> None:
         self._written[name] = known
 
     def remember_manifest(self, name: ObjectName, tool: DeployTool | None, manifest: Value) -> None:
@@ -92,7 +84,7 @@ class KnownObjects:
         elif not name.name:
             names += (other for other in self._names if other.kind == name.kind)
         for forgotten in names:
-            self._written[forgotten] = None
+            self._written[forgotten] = NO_VERSION
             self._last_manifests[forgotten] = {}
 
     @property
@@ -105,40 +97,40 @@ class KnownObjects:
         """Return the names of the known objects of a kind that snapshots do not hold."""
         return sorted(name for name in self._names if name.kind == kind)
 
-    def document_of_untyped(self, name: ObjectName) -> KnownDocument | None:
-        """Return an object of a kind that snapshots do not hold; None if it is not known."""
+    def version_of_untyped(self, name: ObjectName) -> Version:
+        """Return an object of a kind that snapshots do not hold; NO_VERSION if it is not known."""
         if name in self._written:
             return self._written[name]
         document = self._learned.get(name) or self._first.unread_object(*name.parts)
-        return None if document is None else KnownDocument(document)
+        return NO_VERSION if document is None else Version(None, document, Knowledge.WHOLE)
 
-    def document_of(self, item: Object) -> KnownDocument:
-        """Return a typed object as plain values, in the API version that kubectl prefers."""
+    def version_of(self, item: Object) -> Version:
+        """Return a typed object with its document, in the API version that kubectl prefers."""
         kind = BY_TYPE[type(item)]
         name = ObjectName.of(item)
         type_meta = {"apiVersion": kind.api_version, "kind": kind.kind}
-        known = self._written.get(name)
-        if name not in self._written:
-            original = self._learned.get(name) or self._first.original(item)
-            known = None if original is None else KnownDocument(type_meta | original)
-        if known is None:
-            return self.partial_document_of(item)
+        if name in self._written:
+            known = replace(self._written[name], typed=item)
+        elif (original := self._learned.get(name) or self._first.original(item)) is not None:
+            known = Version(item, type_meta | original, Knowledge.WHOLE)
+        else:
+            known = NO_VERSION
+        if not known.document:
+            return self.snapshot_version_of(item)
         if isinstance(item, APPLIED_WORKLOADS):
-            # All versions of a built-in workload are taken to have the same fields.
-            return (
-                known if kind.custom else KnownDocument(known.document | type_meta, known.is_whole)
-            )
+            # All API versions of a built-in workload are taken to have the same fields.
+            return known if kind.custom else replace(known, document=known.document | type_meta)
         if kind.custom or known.document["apiVersion"] == kind.api_version:
-            return self._with_later_changes(known, item) or self.partial_document_of(item)
-        return self.partial_document_of(item)
+            return self._with_later_changes(known, item) or self.snapshot_version_of(item)
+        return self.snapshot_version_of(item)
 
-    def partial_document_of(self, item: Object) -> KnownDocument:
-        """Return a typed object as plain values, with only the fields that its type has."""
+    def snapshot_version_of(self, item: Object) -> Version:
+        """Return a typed object with a document that has only the fields of its type."""
         kind = BY_TYPE[type(item)]
         type_meta = {"apiVersion": kind.api_version, "kind": kind.kind}
-        return KnownDocument(type_meta | as_document(item), is_whole=False)
+        return Version(item, type_meta | as_document(item), Knowledge.SNAPSHOT_ONLY)
 
-    def _with_later_changes(self, known: KnownDocument, item: Object) -> KnownDocument | None:
+    def _with_later_changes(self, known: Version, item: Object) -> Version | None:
         """Bring a known document up to date with the typed `item`; None if that is not possible.
 
         Simulated controllers and fixes change only the typed object, as when they bind a claim.
@@ -150,12 +142,13 @@ class KnownObjects:
         document = patched_document(
             known.document, diff_documents(as_document(earlier_item), as_document(item))
         )
-        return None if document is None else KnownDocument(document, known.is_whole)
+        return None if document is None else replace(known, document=document)
 
-    def owners(self, name: ObjectName, item: Object | None, known: KnownDocument) -> FieldOwners:
+    def owners(self, name: ObjectName, known: Version) -> FieldOwners:
         """Return which tool has applied an object, and who owns which of its fields."""
-        item = item or metadata_of(known.document)
-        owners = field_owners_in(item, known.document if known.is_whole else None)
+        item = known.typed or metadata_of(known.document)
+        has_all_fields = known.knowledge is Knowledge.WHOLE
+        owners = field_owners_in(item, known.document if has_all_fields else None)
         # `own` has the fields that the last apply has set, and is None if they are unknown.
         if name in self._last_manifests and owners.own is not None:
             # After a simulated apply, its manifest shows the tool's fields, and `own` is outdated.
@@ -166,7 +159,7 @@ class KnownObjects:
         return owners
 
     def last_manifest(
-        self, name: ObjectName, known: KnownDocument, tool: DeployTool | None, owners: FieldOwners
+        self, name: ObjectName, known: Version, tool: DeployTool | None, owners: FieldOwners
     ) -> Value | None:
         """Return the manifest that a tool has applied last for an object; None if it is unknown."""
         if applied := self._last_manifests.get(name, {}).get(tool.manager if tool else ""):

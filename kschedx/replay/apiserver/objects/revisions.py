@@ -41,6 +41,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation, without_annotations
 from kschedx.replay.apiserver.method import ApplyMode
 from kschedx.replay.apiserver.objects.documents import add_start_settings
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
 
 
@@ -151,8 +152,10 @@ class Revisions:
         if new.templates == old.templates and proposal.is_fully_compared:
             return new
         name = ObjectName.of(new)
-        old_template = value_at(proposal.before, "spec.template") or {}
-        new_template = value_at(without_revision_name(proposal.after), "spec.template") or {}
+        old_template = value_at(proposal.before.document, "spec.template") or {}
+        new_template = (
+            value_at(without_revision_name(proposal.after.document), "spec.template") or {}
+        )
         if name not in self._versions:
             self._versions[name] = (_Version(old_template, old, self._digest_of(old)),)
         versions = self._versions[name]
@@ -233,8 +236,8 @@ class Revisions:
         """Return the digest of the template that a request writes; None if it is not known."""
         if not self._has_history(item):
             return None
-        after = digest_of_unsaved_fields(item, proposal.after.get("spec"))
-        if proposal.is_whole:
+        after = digest_of_unsaved_fields(item, proposal.after.document.get("spec"))
+        if proposal.knowledge is not Knowledge.SNAPSHOT_ONLY:
             return after
         if proposal.manifest is not None:
             # An apply keeps the fields that others have set, such as with `kubectl set env`.
@@ -242,7 +245,7 @@ class Revisions:
             return digest_of_unsaved_fields(item, proposal.manifest.get("spec")) if is_all else None
         # An edit such as `kubectl set image` leaves the unsaved fields as they are. But one that
         # removes something, such as a container, may take some of them along.
-        before = digest_of_unsaved_fields(item, value_at(proposal.before, "spec"))
+        before = digest_of_unsaved_fields(item, value_at(proposal.before.document, "spec"))
         removes = any(change.is_in_whole_item for change in proposal.changes())
         return last.digest if before == after and not removes else None
 
@@ -254,7 +257,7 @@ class Revisions:
         Each comes with whether that is certain. `digest` is that of the written template.
         """
         # Only `kubectl rollout undo` names a revision. A manifest must not be able to claim one.
-        name = _revision_name_in(proposal.after) if proposal.manifest is None else ""
+        name = _revision_name_in(proposal.after.document) if proposal.manifest is None else ""
         if named := revision_named(name, item, self._first):
             yield named, True
             return
@@ -275,8 +278,10 @@ def _may_remove_more(proposal: Proposal) -> bool:
     may_be_server_side = (
         proposal.manifest is not None and proposal.method.mode is not ApplyMode.CLIENT_SIDE
     )
-    is_recorded = proposal.last is not None or value_at(proposal.before, "metadata.managedFields")
-    return proposal.is_whole and may_be_server_side and not is_recorded
+    managed_fields = value_at(proposal.before.document, "metadata.managedFields")
+    is_recorded = proposal.last is not None or managed_fields
+    is_from_dump = proposal.knowledge is Knowledge.WHOLE
+    return is_from_dump and may_be_server_side and not is_recorded
 
 
 def _revision_name_in(document: Value) -> str:

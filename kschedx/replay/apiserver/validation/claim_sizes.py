@@ -17,6 +17,7 @@ from kschedx.model.cluster.admission.quotas import claim_use, quota_exceeded
 from kschedx.model.cluster.storage.claims import storage_bytes, storage_class_name, storage_nano
 from kschedx.model.cluster.wording.printed_commands import compact_json
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.replay.apiserver.objects.version import Knowledge
 
 SIZE_FIELD: Final = "spec.resources.requests.storage"
 
@@ -34,17 +35,17 @@ def refused_sizes(
     new: PersistentVolumeClaim,
     admission: Admission,
     *,
-    is_stored: bool = True,
+    knowledge: Knowledge = Knowledge.WHOLE,
 ) -> Iterator[InvalidField]:
     """Yield the refusals of the size that the claim `new` requests.
 
-    `old` is the previous version of the claim, or None for a new claim. If `is_stored` is false,
-    `old` is only the previous manifest, so it lacks what the cluster fills in.
+    `old` is the previous version of the claim, or None for a new claim. `knowledge` says which of
+    its fields are known.
     """
     for why in _limit_and_quota_refusals(admission.claim(new), admission):
         yield InvalidField(SIZE_FIELD, f"is not allowed: {why}")
     if old is not None:
-        yield from _refused_resize(old, new, admission, is_stored=is_stored)
+        yield from _refused_resize(old, new, admission, knowledge)
 
 
 def _limit_and_quota_refusals(claim: PersistentVolumeClaim, admission: Admission) -> Iterator[str]:
@@ -82,7 +83,10 @@ def _quota_refusals(
 
 
 def _refused_resize(
-    old: PersistentVolumeClaim, new: PersistentVolumeClaim, admission: Admission, *, is_stored: bool
+    old: PersistentVolumeClaim,
+    new: PersistentVolumeClaim,
+    admission: Admission,
+    knowledge: Knowledge,
 ) -> Iterator[InvalidField]:
     """Yield the refusal of a change to the size of an existing claim, if there is one."""
     snapshot = admission.snapshot
@@ -93,12 +97,13 @@ def _refused_resize(
     if old_size == new_size or not (old_size and new_size):  # 0 means that no size is stated
         return
     sizes = f"from {old_requests['storage']} to {new_requests['storage']}"
+    is_manifest = knowledge is Knowledge.MANIFEST_ONLY
     # A manifest may omit the class, and then the claim has got the cluster's default.
-    class_name = storage_class_name(old if is_stored else admission.claim(old))
+    class_name = storage_class_name(admission.claim(old) if is_manifest else old)
     storage_class = snapshot.get(StorageClass, class_name)
     # A claim that was written by hand has no uid and no status, so its volumeName has to suffice.
     is_bound = old.status.phase == "Bound" or (old.spec.volume_name and not old.metadata.uid)
-    if is_stored and not is_bound:
+    if not (is_manifest or is_bound):
         remedy = RefusalAdvice("Keep the old size until the claim is bound")
         yield InvalidField(
             SIZE_FIELD, f"cannot be changed {sizes} while the claim is not bound", remedy
@@ -115,7 +120,7 @@ def _refused_resize(
             why = f"StorageClass {class_name} does not exist"
         else:
             # If a mere manifest omits the class, the real claim may have got a default one.
-            is_certain = not old.uses_default_class or is_stored
+            is_certain = not (is_manifest and old.uses_default_class)
             why = "it has no StorageClass"
         if is_certain:
             why = f"cannot grow {sizes}: {why}"

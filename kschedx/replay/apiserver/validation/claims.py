@@ -26,6 +26,7 @@ from kschedx.model.api.validation import InvalidField, RefusalAdvice, show_field
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.claim_sizes import (
     NEW_CLAIM_ADVICE,
@@ -46,14 +47,14 @@ def refused_in_claim(
     proposal: Proposal, cluster: Snapshot, release: Release
 ) -> Iterator[InvalidField]:
     """Yield the refusals and doubts for a claim that is created or updated."""
-    old = proposal.old
-    new = proposal.new
+    old = proposal.before.typed
+    new = proposal.after.typed
     assert isinstance(new, PersistentVolumeClaim)
     assert isinstance(old, PersistentVolumeClaim | None)
     # The specs of the previous and of the new manifest, as far as these are known.
     manifests = (proposal.last, proposal.manifest)
     specs = [manifest.get("spec") or {} for manifest in manifests if manifest]
-    if old is not None and not proposal.is_stored:  # `old` is only the previous manifest
+    if old is not None and proposal.knowledge is Knowledge.MANIFEST_ONLY:
         old = _as_bound(old)
         # A dataSourceRef that the server has filled in stays, because no manifest has set it.
         if new.spec.data_source_ref is None and not specs[0].get("dataSourceRef"):
@@ -65,7 +66,7 @@ def refused_in_claim(
             new.spec, data_source=old.spec.data_source, data_source_ref=old.spec.data_source_ref
         )
         new = replace(new, spec=with_old_sources)
-    change = SpecChange(old, _without_unknown_source(new), proposal.is_stored)
+    change = SpecChange(old, _without_unknown_source(new), proposal.knowledge)
     yield from _refused_in_spec(change, Admission(cluster, release))
     yield from _refused_class_annotation(old, new)
     # In an old snapshot file, it may be unknown which fields the last apply has set.
@@ -139,7 +140,7 @@ def _refused_in_spec(update: SpecChange, admission: Admission) -> Iterator[Inval
         )
     if old is not None and old.spec != new.spec:
         yield from _immutable_field_changes(update, admission.server.minor)
-    yield from refused_sizes(old, new, admission, is_stored=update.is_stored)
+    yield from refused_sizes(old, new, admission, knowledge=update.knowledge)
 
 
 def _immutable_field_changes(update: SpecChange, minor: int) -> Iterator[InvalidField]:
@@ -157,7 +158,8 @@ def _immutable_field_changes(update: SpecChange, minor: int) -> Iterator[Invalid
         names.add("dataSource")
     if update.new.spec.data_source_ref:
         names.add("dataSourceRef")
-    if not update.is_stored:  # these may be set once, and the cluster may have done that
+    if update.knowledge is Knowledge.MANIFEST_ONLY:
+        # These may be set once, and the cluster may have done that.
         names |= {"storageClassName", "volumeName"}
     wait_until_bound = RefusalAdvice("Keep the old value until the claim is bound")
     for name in sorted(names):

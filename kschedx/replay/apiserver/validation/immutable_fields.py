@@ -5,11 +5,6 @@ binding first. Which changes are refused comes from the table in `update_rules.p
 
 The new version is compared with the stored object, as far as the input shows that. A snapshot file
 lacks many fields, and for those the new manifest is compared with the one that was applied last.
-
-In a `Proposal`, `before` and `after` are the two versions as plain values, and `old` and `new` are
-their typed forms, which only some kinds have. `is_stored` says that `before` is the cluster's
-object and not just the last manifest, and `is_whole` that it has all fields. `manifest` is None for
-an edit, such as `kubectl set image`.
 """
 
 from collections.abc import Iterator
@@ -32,6 +27,7 @@ from kschedx.replay.apiserver.objects.documents import (
     typed_without_defaults,
     with_string_data_encoded,
 )
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.claim_sizes import NEW_CLAIM_ADVICE
 from kschedx.replay.apiserver.validation.services import NEW_SERVICE_ADVICE
@@ -62,10 +58,10 @@ _BINDINGS: Final = ("ClusterRoleBinding", "RoleBinding")
 
 def refused_changes(proposal: Proposal, release: Release) -> Iterator[InvalidField]:
     """Yield the refused changes of an object, at most one for each top-level field of its spec."""
-    if proposal.before is None:
+    if not proposal.before.document:
         return
-    version = str(proposal.after.get("apiVersion"))
-    kind = str(proposal.after.get("kind"))
+    version = str(proposal.after.document.get("apiVersion"))
+    kind = str(proposal.after.document.get("kind"))
     rules = update_rules(kind_with_group(version, kind), release.minor)
     changes: list[FieldChange] = []
     if rules.refused:
@@ -73,7 +69,7 @@ def refused_changes(proposal: Proposal, release: Release) -> Iterator[InvalidFie
         changes += _refused_against_last_manifest(proposal, rules)
     refusals = [InvalidField.changed(change.path, *_displayed_values(change)) for change in changes]
     if kind == _CRD:
-        refusals += _dropped_versions(proposal.before, proposal.after)
+        refusals += _dropped_versions(proposal.before.document, proposal.after.document)
     # In reverse order, the first refusal of each field overwrites the later ones.
     first_by_field = {refusal.top_field: refusal for refusal in reversed(refusals)}
     for refusal in first_by_field.values():
@@ -90,19 +86,21 @@ def _displayed_values(change: FieldChange) -> Iterator[Any]:
 
 def _refused_against_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
     """Yield the refused changes between the stored object and its new version."""
-    old = proposal.old
-    new = proposal.new
+    old = proposal.before.typed
+    new = proposal.after.typed
     # Claims and Services (`OTHER_APPLIED_KINDS`) have their own rules in claims.py and services.py.
-    if isinstance(new, OTHER_APPLIED_KINDS) or not proposal.is_stored:
+    if isinstance(new, OTHER_APPLIED_KINDS) or proposal.knowledge is Knowledge.MANIFEST_ONLY:
         return
-    before = proposal.before or {}
-    after = proposal.after
-    if old is not None and new is not None and not proposal.is_whole:
+    before = proposal.before.document
+    after = proposal.after.document
+    if old is not None and new is not None and proposal.knowledge is Knowledge.SNAPSHOT_ONLY:
         # Compare only the fields that a snapshot file has, or all others would seem to be new.
         before = as_document(apply_allow_list(old))
         after = as_document(apply_allow_list(new))
     # If the merge had to guess which fields are removed, only what the manifest sets is certain.
-    is_merge_exact = proposal.manifest is None or (proposal.is_whole and proposal.knows_owners)
+    is_merge_exact = proposal.manifest is None or (
+        proposal.knowledge is Knowledge.WHOLE and proposal.knows_owners
+    )
     for change in _refused_between(rules, before, after):
         if is_merge_exact or _is_set_by_manifest(change, proposal):
             yield change
@@ -110,10 +108,11 @@ def _refused_against_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[
 
 def _is_set_by_manifest(change: FieldChange, proposal: Proposal) -> bool:
     """Return whether a manifest gives a field another value, rather than leaving it out."""
-    is_known_unset = proposal.is_whole and not isinstance(proposal.new, Pod)
+    is_pod = isinstance(proposal.after.typed, Pod)
+    is_known_unset = proposal.knowledge is Knowledge.WHOLE and not is_pod
     if change.new is None or (change.old is None and not is_known_unset):
         return False
-    if isinstance(proposal.new, Pod):  # Admission has added to a pod's lists, such as tolerations.
+    if is_pod:  # Admission has added to a pod's lists, such as tolerations.
         return not isinstance(change.new, list)
     return _value_at_change(proposal.manifest, change) not in (None, "")
 
@@ -122,20 +121,19 @@ def _refused_against_last_manifest(proposal: Proposal, rules: UpdateRules) -> It
     """Yield the refused changes since the last manifest, for a partly known stored object."""
     last = proposal.last
     manifest = proposal.manifest
-    new = proposal.new
-    is_fully_compared = (
-        proposal.is_stored and proposal.is_whole and not isinstance(new, OTHER_APPLIED_KINDS)
-    )
+    new = proposal.after.typed
+    has_own_rules = isinstance(new, OTHER_APPLIED_KINDS)
+    is_fully_compared = proposal.knowledge is Knowledge.WHOLE and not has_own_rules
     if last is None or manifest is None or is_fully_compared:
         return
-    stored = proposal.before if proposal.is_stored else {}
+    stored = {} if proposal.knowledge is Knowledge.MANIFEST_ONLY else proposal.before.document
     # In a claim or a Service, the fields that kschedx's type has are left to the kind's own rules.
     typed_parts: list[Value] = []
     if isinstance(new, OTHER_APPLIED_KINDS):
         typed_parts = [
             as_document(typed_without_defaults(version, type(new))) for version in (last, manifest)
         ]
-    new_version = proposal.after if new is None else manifest
+    new_version = proposal.after.document if new is None else manifest
     for change in _refused_between(rules, with_string_data_encoded(last), new_version):
         # The cluster may be ahead of the last manifest.
         has_value_already = (

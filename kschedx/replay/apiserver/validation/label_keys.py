@@ -38,8 +38,8 @@ _AFFINITY_TERMS: Final = tuple(
 
 def invalid_label_keys(proposal: Proposal, release: Release) -> list[InvalidField]:
     """Return the label keys for which the server refuses an object, or its new pods."""
-    old = proposal.old
-    new = proposal.new
+    old = proposal.before.typed
+    new = proposal.after.typed
     if (
         new is None
         or BY_TYPE[type(new)].custom
@@ -48,10 +48,10 @@ def invalid_label_keys(proposal: Proposal, release: Release) -> list[InvalidFiel
         return []
     if isinstance(new, Pod) and old is not None:  # The server has merged its keys already.
         return []
-    problems = list(_invalid_keys_in_object(proposal.after, release))
+    problems = list(_invalid_keys_in_object(proposal.after.document, release))
     # A problem that the stored object has too is not reported, unless it affects new pods and the
     # changed template makes the workload create some.
-    old_problems = list(_invalid_keys_in_object(proposal.before or {}, release))
+    old_problems = list(_invalid_keys_in_object(proposal.before.document, release))
     if old is not None and templates_of(old) != templates_of(new):
         old_problems = [each for each in old_problems if each.fault is not ValidationFault.OF_PODS]
     return [problem for problem in problems if problem not in old_problems]

@@ -7,11 +7,6 @@ single fields. An invalid value that the stored object has too is not reported.
 A problem with the fault `OF_PODS` does not stop the write: the server accepts the workload, and
 then refuses its pods.
 
-In a `Proposal`, `before` and `after` are the two versions as plain values, and `old` and `new` are
-their typed forms, which only some kinds have. `update` is set for an existing workload, and `last`
-is the previous manifest. `is_stored` says that `before` is the cluster's object and not just that
-manifest, and `is_whole` that it has all fields. `manifest` is None for an edit.
-
 Differences: webhooks and admission policies are not asked, and of a custom kind without a type in
 kschedx only the metadata is looked at.
 """
@@ -39,6 +34,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.documents import typed_with_defaults
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.claims import refused_in_claim
 from kschedx.replay.apiserver.validation.immutable_fields import refused_changes
@@ -103,7 +99,7 @@ def problems_of(
 
     `leaving` are the objects that the tool may delete before it writes this one.
     """
-    new = proposal.new
+    new = proposal.after.typed
     problems = list(_update_problems(proposal, cluster, release))
     if new is not None:
         problems += _typed_field_problems(proposal, new, release, is_refused=bool(problems))
@@ -112,9 +108,9 @@ def problems_of(
         metadata = replace(new.metadata, namespace=proposal.named.object_name.namespace)
         service = replace(new, metadata=metadata)
         problems += taken_node_ports(service, cluster, leaving)
-        problems += over_service_quota(service, proposal.after, cluster, leaving)
+        problems += over_service_quota(service, proposal.after.document, cluster, leaving)
         problems += needs_dual_stack(proposal, cluster)
-    if new is not None and proposal.before is None:
+    if new is not None and not proposal.before.document:
         problems += _admission_problems(new, cluster)
         problems += _name_too_long_for_pods(new)
     problems += invalid_label_keys(proposal, release)
@@ -129,7 +125,7 @@ def problems_of(
         if reported_fields.isdisjoint(enclosing_fields):
             problems.append(as_invalid(violation))
 
-    is_stateful_set = proposal.after.get("kind") == StatefulSet.kind_name
+    is_stateful_set = proposal.after.document.get("kind") == StatefulSet.kind_name
     if is_stateful_set and not release.since(_VALIDATES_STATEFUL_SET_TEMPLATES):
         # An older server accepts invalid templates, and refuses only the pods and claims.
         return [
@@ -168,8 +164,8 @@ def _update_problems(
     proposal: Proposal, cluster: Snapshot, release: Release
 ) -> Iterator[InvalidField]:
     """Yield the refused changes to an existing object, and the problems of a claim or a Service."""
-    old = proposal.old
-    new = proposal.new
+    old = proposal.before.typed
+    new = proposal.after.typed
     if old is not None and proposal.update is not None:
         yield from immutable_in_workload(old, proposal.update, release)
         if old.labels.get(QUEUE_LABEL) and cluster.all(LOCAL_QUEUE.if_loaded):
@@ -194,7 +190,7 @@ def _typed_field_problems(
 
     `is_refused` says whether the update has been found to be refused already.
     """
-    old = proposal.old if proposal.is_stored else None
+    old = None if proposal.knowledge is Knowledge.MANIFEST_ONLY else proposal.before.typed
     if isinstance(new, Workload):
         yield from new.validate_gates(release, old)
     if is_refused and isinstance(new, Workload) and proposal.manifest is not None:
@@ -225,15 +221,15 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
     # add problems of their own, so otherwise validate only the manifest.
     checks_merged = (
         proposal.manifest is None
-        or proposal.before is None
-        or (proposal.is_whole and proposal.is_stored)
+        or not proposal.before.document
+        or proposal.knowledge is Knowledge.WHOLE
     )
-    document = proposal.after if checks_merged else proposal.manifest or {}
+    document = proposal.after.document if checks_merged else proposal.manifest or {}
     violations = _violations_in(document, release)
     old_violations: set[tuple[Segments, str]] = set()
-    if violations and checks_merged and proposal.before:
+    if violations and checks_merged and proposal.before.document:
         old_violations = {
-            (old.segments, old.why) for old in _violations_in(proposal.before, release)
+            (old.segments, old.why) for old in _violations_in(proposal.before.document, release)
         }
 
     reported_paths = set()

@@ -20,6 +20,7 @@ from kschedx.model.api.validation import InvalidField, RefusalAdvice, Validation
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.spec_changes import MAYBE_DROPPED, SpecChange
 
@@ -33,11 +34,11 @@ NEW_SERVICE_ADVICE: Final = RefusalAdvice(
 
 def refused_in_service(proposal: Proposal) -> Iterator[InvalidField]:
     """Yield the refusals of a Service that depend on its type or on its previous version."""
-    old = proposal.old
-    new = proposal.new
+    old = proposal.before.typed
+    new = proposal.after.typed
     has_base = proposal.last is not None
     assert isinstance(new, Service)
-    yield from _refused_in_spec(SpecChange(old, new, proposal.is_stored), has_base=has_base)
+    yield from _refused_in_spec(SpecChange(old, new, proposal.knowledge), has_base=has_base)
     manifest_spec = value_at(proposal.manifest, "spec") or {}
     # If the manifest omits the type and no base shows the earlier one, the stored type may stay.
     knows_type = manifest_spec.get("type") or has_base or old is None
@@ -51,7 +52,7 @@ def _refused_in_spec(update: SpecChange, *, has_base: bool) -> Iterator[InvalidF
     new: ServiceSpec = update.new.spec
     # A new Service is treated like a former ExternalName Service: nothing is allocated for it yet.
     old: ServiceSpec = update.old.spec if update.old else ServiceSpec(type="ExternalName")
-    is_old_known = update.is_stored or has_base or update.old is None
+    is_old_known = update.knowledge is not Knowledge.MANIFEST_ONLY or has_base or update.old is None
 
     # The address is immutable, unless the type changes from or to ExternalName, which has none.
     keeps_address = "ExternalName" not in (old.type, new.type)
@@ -202,11 +203,11 @@ def needs_dual_stack(proposal: Proposal, cluster: Snapshot) -> Iterator[InvalidF
     Nothing is yielded if a stored Service has two IP families, which proves that the cluster does.
     """
     field = "spec.ipFamilyPolicy"
-    old_policy = value_at(proposal.before, field)
-    new_policy = value_at(proposal.after, field)
+    old_policy = value_at(proposal.before.document, field)
+    new_policy = value_at(proposal.after.document, field)
     if new_policy != "RequireDualStack" or old_policy == new_policy:
         return
-    is_headless = value_at(proposal.after, "spec.clusterIP") == "None"
+    is_headless = value_at(proposal.after.document, "spec.clusterIP") == "None"
     # `assumed_nodes` is set if there is no real cluster, as with `check --no-cluster`.
     if is_headless or cluster.assumed_nodes:
         return

@@ -11,6 +11,7 @@ from typing import Any, Final
 from kschedx.base.record import Record
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.validation import IMMUTABLE, InvalidField, RefusalAdvice, show_field_value
+from kschedx.replay.apiserver.objects.version import Knowledge
 
 _SET_BY_CLUSTER: Final = frozenset(
     {"storageClassName", "volumeName"}
@@ -26,8 +27,8 @@ class SpecChange(Record):
 
     old: Any
     new: Any
-    is_stored: bool
-    """Whether `old` is the cluster's object. Otherwise it is the previous manifest."""
+    knowledge: Knowledge
+    """Which fields of `old` are known."""
 
     def refuse_changes(self, remedy: RefusalAdvice, *names: str) -> Iterator[InvalidField]:
         """Yield a refusal with this `remedy` for each of the named spec fields that changes."""
@@ -38,7 +39,9 @@ class SpecChange(Record):
                 continue
             refusal = InvalidField.changed(("spec", name), old.get(name), new.get(name), remedy)
             is_old_value_unknown = (
-                name in _SET_BY_CLUSTER and name not in old and not self.is_stored
+                name in _SET_BY_CLUSTER
+                and name not in old
+                and self.knowledge is Knowledge.MANIFEST_ONLY
             )
             if is_old_value_unknown:
                 new_value = show_field_value(new[name])
