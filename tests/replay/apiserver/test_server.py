@@ -11,13 +11,19 @@ from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import Deleted, Refused, Stored
 
 
-def requested(kind, **fields):
-    manifest = {"apiVersion": "v1", "kind": kind, "metadata": {"name": "web"}, **fields}
-    return RequestedObject(kind_of_manifest("v1", kind), "web", "shop", manifest)
+def requested(kind, api_version="v1", **fields):
+    manifest = {"apiVersion": api_version, "kind": kind, "metadata": {"name": "web"}, **fields}
+    return RequestedObject(kind_of_manifest(api_version, kind), "web", "shop", manifest)
 
 
 def quota(memory):
     return requested("ResourceQuota", spec={"hard": {"memory": memory}})
+
+
+def cluster_queue(cpu):
+    flavor = {"name": "spot", "resources": [{"name": "cpu", "nominalQuota": cpu}]}
+    spec = {"resourceGroups": [{"coveredResources": ["cpu"], "flavors": [flavor]}]}
+    return requested("ClusterQueue", "kueue.x-k8s.io/v1beta1", spec=spec)
 
 
 @pytest.mark.parametrize("named", [quota("1Gi"), requested("ConfigMap", data={"mode": "fast"})])
@@ -33,13 +39,15 @@ def test_an_object_is_stored_and_then_deleted(named):
     assert (deletion.before.document, deletion.after) == (creation.after.document, NO_VERSION)
 
 
-def test_a_new_object_that_cannot_be_read_is_refused():
+# No schema describes a custom resource, so its wrong value shows only when it gets its typed form.
+@pytest.mark.parametrize("named", [quota("1 gigabyte"), cluster_queue("lots")])
+def test_a_new_object_that_cannot_be_read_is_refused(named):
     server = Server(Snapshot(), Release())
 
-    write = server.send(quota("1 gigabyte"), WriteMethod())
+    write = server.send(named, WriteMethod())
 
     assert isinstance(write, Refused)
-    assert server.stored(quota("1Gi")) is None
+    assert server.stored(named) is None
 
 
 def test_the_last_manifest_stands_in_for_an_object_that_the_input_lacks():
