@@ -189,7 +189,7 @@ def _otherwise_placed(name: str, held: Objects, move: MovePod) -> Iterator[str]:
 def misordered(asked: Asked) -> Iterator[str]:
     """Faults in the order of the answer's fixes, and in the choice of those on its card."""
     replayed = replay(asked.cluster.snapshot, RELEASE)
-    found = replayed.explain(asked.view.pod, with_fixes=True).explanation.fixes or Fixes()
+    found = replayed.explain(asked.view.pod, with_fixes=True).fixes or Fixes()
     fixes = [fix for fix in found.items if fix.relation is not Relation.FOLLOW_UP]
     shown, details = [f for f in fixes if not f.is_detail], [f for f in fixes if f.is_detail]
     name, count = asked.case["id"], sum(not fix.is_detail for fix in found.items)

@@ -21,7 +21,7 @@ def fixes_for(*objects: Object, name: str = "wanted") -> Fixes:
     """Return the fixes for the pod with this name."""
     replayed = replay(snapshot(*objects), Release(35))
     wanted = replayed.snapshot.all(Pod)[f"default/{name}"]
-    return replayed.explain(wanted, with_fixes=True).explanation.fixes or Fixes()
+    return replayed.explain(wanted, with_fixes=True).fixes or Fixes()
 
 
 def texts(fix: Fix, label: Label) -> str:

@@ -57,7 +57,7 @@ def moves(*objects: Object) -> list[str]:
     replay = replay_of(snapshot(*objects), Release(35))
     asked = replay.snapshot.get(Pod, "default/web-0")
     assert asked is not None
-    fixes = replay.explain(asked, with_fixes=True, all_fixes=True).explanation.fixes
+    fixes = replay.explain(asked, with_fixes=True, all_fixes=True).fixes
     assert fixes is not None
     codes = ("move-pods-without-claims", "move-pods", "delete-pods")
     assert [fix for fix in fixes.items if fix.edits[0].code in codes] == []

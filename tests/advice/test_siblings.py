@@ -23,7 +23,7 @@ def first_fix(wanted: Pod, *others: Object) -> Fix:
     """The first fix for a pod that a cordoned node with room for two rejects."""
     objects = snapshot(node("n1", unschedulable=True), wanted, *others)
     replay = replay_of(objects, Release())
-    fixes = replay.explain(wanted, with_fixes=True).explanation.fixes
+    fixes = replay.explain(wanted, with_fixes=True).fixes
     assert fixes is not None
     return fixes.items[0]
 
@@ -51,7 +51,7 @@ def full(count: int, nodes: int = 1, cpu: str = "4") -> tuple[Fix, ...]:
     hosts = [node(f"n{i}", allocatable={"cpu": cpu}) for i in range(nodes)]
     others = [pod(f"o{i}", node=f"n{i}", requests={"cpu": cpu}) for i in range(nodes)]
     replay = replay_of(snapshot(*hosts, *others, *pods), Release())
-    fixes = replay.explain(pods[0], with_fixes=True).explanation.fixes
+    fixes = replay.explain(pods[0], with_fixes=True).fixes
     assert fixes is not None
     return fixes.items
 

@@ -23,7 +23,7 @@ def explained(objects: list[Raw], *nodes: Raw, **spec: Any) -> Explanation:
     waiting["spec"] = {**waiting["spec"], **spec}
     held = cluster(objects, *(nodes or [node("n1")]))
     pod = held.all(Pod)[f"default/{waiting['metadata']['name']}"]
-    return replay(held).explain(pod, with_fixes=True).explanation
+    return replay(held).explain(pod, with_fixes=True)
 
 
 def said(answer: Explanation) -> str:

@@ -50,12 +50,12 @@ def test_explanation_is_the_same_if_each_node_is_handled_on_its_own(objects: lis
     snapshot = cluster(objects)
     asked = snapshot.all(Pod)["default/asked"]
 
-    together = replay(snapshot).explain(asked).explanation
+    together = replay(snapshot).explain(asked)
     with (
         patch.object(Cause, "pattern", lambda _: object()),
         patch.object(InsufficientResource, "pattern", lambda _: object()),
     ):
-        one_by_one = replay(snapshot).explain(asked).explanation
+        one_by_one = replay(snapshot).explain(asked)
 
     assert together == one_by_one
 

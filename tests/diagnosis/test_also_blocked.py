@@ -130,7 +130,7 @@ def explained(*objects: Object, minor: int = 35) -> Explanation:
     replay = replay_of(snapshot(*objects), Release(minor))
     asked = replay.snapshot.get(Pod, "default/p")
     assert asked is not None
-    return replay.explain(asked).explanation
+    return replay.explain(asked)
 
 
 @pytest.mark.parametrize(("objects", "sentence"), SUPPOSED.values(), ids=SUPPOSED.keys())

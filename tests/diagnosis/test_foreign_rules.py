@@ -37,7 +37,7 @@ def workload(written: dict, actual: dict, generation: int = 1) -> tuple[ReplicaS
 
 def explained(*objects: Object) -> Explanation:
     held = snapshot(*objects)
-    return replay(held).explain(held.all(Pod)["default/p"], with_fixes=True).explanation
+    return replay(held).explain(held.all(Pod)["default/p"], with_fixes=True)
 
 
 DB = pod("db", labels={"app": "db"}, node="n1", requests={"cpu": "1"}, spec=PORT)

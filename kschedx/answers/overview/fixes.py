@@ -16,6 +16,8 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.searches.shared_pods import MAX_PODS_TO_SIMULATE, for_all_workloads
 from kschedx.answers.overview.remedies import pods_of_row
 from kschedx.answers.pending.replay import AllReplays
+from kschedx.answers.pending.why_additions import all_notes
+from kschedx.answers.pending.why_parts import AllPods, WhyParts, why_report
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
@@ -26,24 +28,46 @@ from kschedx.model.cluster.workloads.ownership import top_controller_of
 from kschedx.model.cluster.workloads.pod_workload import BARE_POD, top_workload
 from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport
+from kschedx.replay.simulate.effect import harmed_effects
 from kschedx.rows.row import Label, Row
 
-AnswerFor = Callable[[str], WhyReport]
-"""The function that answers `why` for a target, with fixes."""
+AnswerFor = Callable[[str, Sequence[Row]], WhyReport]
+"""The function that answers `why` for a target, with fixes, and puts the given notes first."""
 _URGENT_ROWS: Final = 3
 """The number of rows that get a fix."""
 
 
-def with_overview_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) -> WhyReport:
+def overview_report_with_fixes(
+    parts: WhyParts, overview: tuple[OverviewRow, ...], replays: AllReplays, answer_for: AnswerFor
+) -> WhyReport:
     """Return the report with fixes in its overview, or with the full answer for an only cause."""
-    first, *others = report.overview
-    is_only_cause = not (others or report.names_namespace) and _has_answer(first, replays)
-    if is_only_cause and not _needs_its_row(first) and (report.explanations or report.finding):
-        return _with_full_answer(report, replays, answer_for)
-    if len(replays.snapshot.all(Pod)) > MAX_PODS_TO_SIMULATE:
-        return report
+    notes = all_notes(parts, replays)
+    effects = replays.setup.effects
+    first, *others = overview
+    names_namespace = isinstance(parts.target, AllPods) and parts.target.is_named_as_target
+    is_only_cause = not (others or names_namespace) and _has_answer(first, replays)
+    if is_only_cause and not _needs_its_row(first) and _has_problem(parts, replays):
+        return _report_with_full_answer(parts, first, notes, replays, answer_for)
+    if len(replays.snapshot.all(Pod)) <= MAX_PODS_TO_SIMULATE:
+        overview = _with_fixes(overview, replays, answer_for)
+    return why_report(parts, overview, notes, effects)
 
-    rows = list(report.overview)
+
+def _has_problem(parts: WhyParts, replays: AllReplays) -> bool:
+    """Return whether something waits or is harmed. Pods that a kubelet rejected do not count."""
+    return (
+        bool(parts.explanations)
+        or parts.has_faulty_workload
+        or any(admission.finding for admission in parts.kueue.admissions)
+        or bool(harmed_effects(replays.setup.effects))
+    )
+
+
+def _with_fixes(
+    overview: Sequence[OverviewRow], replays: AllReplays, answer_for: AnswerFor
+) -> tuple[OverviewRow, ...]:
+    """Return the rows, of which the most urgent ones have their best fix."""
+    rows = list(overview)
     # If only one row would be left without a fix, there is room for its fix too.
     urgent_rows = rows[:_URGENT_ROWS] if len(rows) > _URGENT_ROWS + 1 else rows
     costly_workloads = set[ObjectName]()  # Their search has hit the work limit, and would again.
@@ -56,14 +80,14 @@ def with_overview_fixes(report: WhyReport, replays: AllReplays, answer_for: Answ
             continue
         row_with_fix = row
         with all_or_nothing(SearchKind.FIXES_OF_OVERVIEW) as search, suppress(KschedxError):
-            row_with_fix = _with_fix(row, answer_for(row.target), replays)
+            row_with_fix = _with_fix(row, answer_for(row.target, ()), replays)
         # A search that hit the work limit may have missed the best fix. Show none, rather than one
         # that differs from the first fix of the full answer.
         if not search.ran_out:
             rows[position] = row_with_fix
         elif row.owners:
             costly_workloads.add(row.owners[0])
-    return replace(report, overview=tuple(rows))
+    return tuple(rows)
 
 
 def _with_fix(row: OverviewRow, full_answer: WhyReport, replays: AllReplays) -> OverviewRow:
@@ -112,9 +136,14 @@ def _has_answer(row: OverviewRow, replays: AllReplays) -> bool:
     return pod is None or not replays.of(pod).is_batch
 
 
-def _with_full_answer(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) -> WhyReport:
-    """Add the full answer for the first workload of the overview's only row."""
-    (row,) = report.overview
+def _report_with_full_answer(
+    parts: WhyParts,
+    row: OverviewRow,
+    notes: tuple[Row, ...],
+    replays: AllReplays,
+    answer_for: AnswerFor,
+) -> WhyReport:
+    """Return the report whose only row is `row`, with the full answer for its first workload."""
     snapshot = replays.snapshot
     pods = pods_of_row(row, snapshot)
     workload_pods = [pod for pod in pods if top_workload(pod, snapshot) == row.owners[0]]
@@ -124,42 +153,35 @@ def _with_full_answer(report: WhyReport, replays: AllReplays, answer_for: Answer
         first_pod = workload_pods[0]
         if controller := top_controller_of(first_pod, snapshot):
             targets.insert(0, f"{controller.kind.lower()}/{first_pod.namespace}/{controller.name}")
-    for target in targets:
-        with suppress(KschedxError):  # the snapshot may lack the workload
-            return _merge_full_answer(
-                report, answer_for(target), target, len(pods) - len(workload_pods)
-            )
-    return report
-
-
-def _merge_full_answer(
-    report: WhyReport, full_answer: WhyReport, target: str, other_pod_count: int
-) -> WhyReport:
-    """Return the report with the full answer for `target`, and with that answer's fixes.
-
-    `other_pod_count` is the number of the row's pods that belong to other workloads.
-    """
-    (row,) = report.overview
-    notes = (*report.note_rows, *full_answer.note_rows)
+    notes_of_answer = notes
     if len(row.owners) > 1:
-        notes = (Row(Label.NOTE, _describe_other_workloads(report, row, other_pod_count)), *notes)
+        text = _describe_other_workloads(parts, row, len(pods) - len(workload_pods))
+        notes_of_answer = (Row(Label.NOTE, text), *notes)
+    effects = replays.setup.effects
+    for target in targets:
+        try:
+            full_answer = answer_for(target, notes_of_answer)
+        except KschedxError:  # the snapshot may lack the workload
+            continue
+        row_with_fix = replace(row, target=target, fix=full_answer.first_fix)
+        parts_with_fixes = _with_fixes_of(full_answer, parts)
+        return why_report(parts_with_fixes, (row_with_fix,), notes, effects, full_answer)
+    return why_report(parts, (row,), notes, effects)
+
+
+def _with_fixes_of(full_answer: WhyReport, parts: WhyParts) -> WhyParts:
+    """Return the parts with the fixes that the full answer has for the same pods."""
     fixes_by_pod = {
         explanation.pod.key: explanation.fixes for explanation in full_answer.explanations
     }
     explanations = tuple(
         replace(explanation, fixes=fixes_by_pod.get(explanation.pod.key))
-        for explanation in report.explanations
+        for explanation in parts.explanations
     )
-    return replace(
-        report,
-        overview=(replace(row, target=target, fix=full_answer.first_fix),),
-        explanations=explanations,
-        also_reported=full_answer.also_reported,
-        full_answer=replace(full_answer, note_rows=tuple(dict.fromkeys(notes))),
-    )
+    return parts.with_explanations(explanations)
 
 
-def _describe_other_workloads(report: WhyReport, row: OverviewRow, pod_count: int) -> str:
+def _describe_other_workloads(parts: WhyParts, row: OverviewRow, pod_count: int) -> str:
     """Return a note that the row's other workloads, with `pod_count` pods, are affected too."""
     other_owners = row.owners[1:]
     subject = join_few_names(row.workloads[1:])
@@ -167,7 +189,7 @@ def _describe_other_workloads(report: WhyReport, row: OverviewRow, pod_count: in
     if pod_count and any(owner.kind != BARE_POD for owner in other_owners):
         subject = f"{format_count(pod_count, 'more pod')} of {subject}"
     count = pod_count or len(other_owners)
-    explanations = report.explanations
+    explanations = parts.explanations
     if explanations and all(explanation.lacks_status for explanation in explanations):
         return f"{subject} {inflect(count, 'has', 'have')} no status either"
     return f"{subject} {inflect(count, 'waits', 'wait')} for the same reason"

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 from kschedx.answers.overview.incidents import with_incidents
 from kschedx.answers.overview.remedies import pods_of_row, with_placed_count, with_remedies
 from kschedx.answers.pending.replay import AllReplays
+from kschedx.answers.pending.why_parts import AllPods, WhyParts
 from kschedx.answers.question.targets import find_target
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import cached_property, replace
@@ -26,8 +27,7 @@ from kschedx.model.cluster.workloads.operators import find_object
 from kschedx.model.cluster.workloads.ownership import pod_owner_kind, pods_of, top_controller_of
 from kschedx.model.cluster.workloads.pod_workload import BARE_POD, top_workload
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.overview import OverviewRow
-from kschedx.output.reports.why import WhyReport
+from kschedx.output.reports.overview import OverviewRow, overview_rows
 
 _OLD_SECONDS: Final = 20 * 3600
 """After this wait, a pod is old: nobody has missed it since yesterday, so it is not urgent."""
@@ -52,14 +52,14 @@ class _Urgency(NamedTuple):
     """
 
 
-def with_overview(report: WhyReport, replays: AllReplays) -> WhyReport:
-    """Return the report with its `overview` rows, ranked and with remedies for the first ones.
+def overview_of(parts: WhyParts, replays: AllReplays) -> tuple[OverviewRow, ...]:
+    """Return one row for each cause, ranked and with remedies for the first ones.
 
-    If the question was about one workload or pod, the rows keep their order and get no remedies.
+    If the question was about one workload, the rows keep their order and get no remedies.
     """
-    rows = tuple(with_placed_count(row, replays) for row in report.unranked_rows)
-    if not rows or report.featured_explanation is not None or report.admission is not None:
-        return replace(report, overview=rows)
+    rows = tuple(with_placed_count(row, replays) for row in _unranked_rows(parts))
+    if not rows or not isinstance(parts.target, AllPods):
+        return rows
     ranking = _Ranking(replays.any_cluster)
     keys_and_rows = sorted(map(ranking.rank, rows), key=lambda key_and_row: key_and_row[0])
     by_urgency = [row for _, row in keys_and_rows]
@@ -69,7 +69,19 @@ def with_overview(report: WhyReport, replays: AllReplays) -> WhyReport:
     largest = max(joined, key=lambda row: (_size(row), bool(_size(row) and row.incident)))
     others = (row for row in joined if row is not largest)
     rows = (_with_workload_target(largest, replays.snapshot), *others)
-    return replace(report, overview=with_remedies(rows, replays))
+    return with_remedies(rows, replays)
+
+
+def _unranked_rows(parts: WhyParts) -> tuple[OverviewRow, ...]:
+    target = parts.target
+    admissions = parts.kueue.admissions
+    if isinstance(target, AllPods):
+        faulty = *target.lacking, *target.stuck
+        unreplaced = [group for group in target.rejected if not group.leftover]
+        return overview_rows(parts.shown_explanations, faulty, unreplaced, admissions)
+    # Once Kueue has reserved quota for the workload, it is not listed as a cause.
+    waiting = (admission for admission in admissions if not admission.has_quota)
+    return overview_rows(parts.shown_explanations, (), (), waiting)
 
 
 def _size(row: OverviewRow) -> int:

@@ -19,6 +19,7 @@ from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.searches.shared_pods import SharedPodsSearch
 from kschedx.answers.pending.replay import AllReplays
+from kschedx.answers.pending.why_parts import WhyParts
 from kschedx.base.record import replace
 from kschedx.diagnosis.forecasts.outlook import simulated_outlook
 from kschedx.diagnosis.investigation import investigate
@@ -27,8 +28,8 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.nodes.node_kinds import is_one_computer
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.explanation import ExplanationSummary
 from kschedx.output.reports.overview import Forecast, OverviewRow
-from kschedx.output.reports.why import WhyReport
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.outcome import Outcome
@@ -58,20 +59,20 @@ def with_placed_count(row: OverviewRow, replays: AllReplays) -> OverviewRow:
     return replace(row, placed_count=outcome.placed, reason=reason)
 
 
-def with_fix_for_remaining_pods(report: WhyReport, replays: AllReplays) -> WhyReport:
+def with_fix_for_remaining_pods(parts: WhyParts, row: OverviewRow, replays: AllReplays) -> WhyParts:
     """Give the answer on one workload a fix, if its pods fit one by one but not together.
 
-    The search for a single pod finds nothing to fix then.
+    The search for a single pod finds nothing to fix then. `row` is the overview's row for the pods.
     """
-    featured = report.featured_explanation
+    featured = parts.featured_explanation
     if featured is None or featured.situation is not Situation.FITS_NOW:
-        return report
-    fix = _with_remedy(report.overview[0], replays).fix_for_all
+        return parts
+    fix = _with_remedy(row, replays).fix_for_all
     if fix is None:
-        return report
+        return parts
     with_fix = replace(featured, fixes=Fixes((fix,)))
-    explanations = (with_fix if other is featured else other for other in report.explanations)
-    return replace(report, explanations=tuple(explanations))
+    explanations = (with_fix if other is featured else other for other in parts.explanations)
+    return parts.with_explanations(tuple(explanations))
 
 
 def with_remedies(rows: Sequence[OverviewRow], replays: AllReplays) -> tuple[OverviewRow, ...]:
@@ -129,10 +130,9 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
     )
     outcome = _simulate((), pods, replays) if workload_outcome and not stops_later else None
     if outcome is None or (outlook := simulated_outlook(outcome)) is None:
-        # To save time, an overview's explanations may have been made without their rows.
-        if not explanation.diagnosis.rows:
+        if isinstance(explanation, ExplanationSummary):  # It has no rows.
             pod = replays.snapshot.all(Pod)[explanation.pod.key]
-            explanation = replays.of(pod).explain(pod).explanation
+            explanation = replays.of(pod).explain(pod)
         labels = Label.PREEMPTION, Label.THEN
         lines = tuple(line for line in explanation.diagnosis.rows if line.label in labels)
         return Forecast(explanation.diagnosis.outlook, lines)

@@ -14,6 +14,7 @@ from typing import Final
 
 from kschedx.advice.pipeline import advise
 from kschedx.answers.pending.replay import AllReplays
+from kschedx.answers.pending.why_parts import KueueAnswer
 from kschedx.answers.question.resource_pods import ResourcePods
 from kschedx.answers.question.targets import find_object_by_name, kind_named_in_target
 from kschedx.base.errors import KschedxError
@@ -59,7 +60,6 @@ from kschedx.model.snapshot.kinds import KUEUE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.admission import AdmissionExplanation, QuotaHolder
 from kschedx.output.reports.explanation import ReportedDiagnosis
-from kschedx.output.reports.why import WhyReport
 from kschedx.replay.autoscalers.factory import autoscaler_of
 from kschedx.replay.kueue.results import AdmissionState, KueueGap, QueueObstacle
 from kschedx.rows.row import Label, Row, in_label_order
@@ -193,8 +193,8 @@ class Admissions:
     def _were_workloads_read(self) -> bool:
         return workloads_read(self.kueue.snapshot)
 
-    def add_overview(self, report: WhyReport, waiting: Sequence[QueuedJob]) -> WhyReport:
-        """Return the report with one explanation for each cause for which the jobs wait.
+    def explain_briefly(self, waiting: Sequence[QueuedJob]) -> KueueAnswer:
+        """Return one explanation for each cause for which the jobs wait.
 
         An overview covers many jobs, so this checks no nodes and searches for no fixes.
         """
@@ -202,32 +202,31 @@ class Admissions:
         groups = _group_by_cause(AdmissionEvidence(job, self.kueue) for job in waiting)
         admissions = tuple(map(self._explain_group_with_leads, groups))
         self.kueue.reuses_attempts = False
-        return replace(report, admissions=admissions, gated=_gated_pod_keys(waiting))
+        return KueueAnswer(admissions, _gated_pod_keys(waiting))
 
-    def add_answer(
+    def explain_in_full(
         self,
-        report: WhyReport,
         queued: Sequence[QueuedJob],
         *,
         with_fixes: bool,
         all_fixes: bool = False,
         pod: Pod | None = None,
-    ) -> WhyReport:
-        """Return the report with a full explanation for the object that the user has named.
+        tells_if_admitted: bool = False,
+    ) -> KueueAnswer:
+        """Return a full explanation for the object that the user has named.
 
         `queued` holds the object's jobs, and `pod` is set if the object is a pod. Only the first
-        cause is checked against the nodes and gets fixes. The report is returned unchanged if
-        Kueue has no part in the object's state.
+        cause is checked against the nodes and gets fixes. The result is empty if Kueue has no part
+        in the object's state, unless `tells_if_admitted` is set.
         """
         unfinished = [job for job in queued if not _is_finished(job)]
         jobs = unfinished or queued[:1]
         all_groups = _group_by_cause(self._collect_evidence(job, pod) for job in jobs)
         groups = [group for group in all_groups if not isinstance(_diagnosis_of(group), Admitted)]
-        if not groups and report.names_queued and not report.explanations:
-            # The user asked about the job itself, and "it is admitted" is all there is to say.
+        if not groups and tells_if_admitted:
             groups = all_groups
         if not groups:
-            return report
+            return KueueAnswer()
 
         (evidence, _), *same_cause = groups[0]
         evidence = replace(evidence, nodes=self._node_check)
@@ -256,7 +255,7 @@ class Admissions:
         # A job with `pending` evidence waits for a node, and no longer for Kueue.
         waiting = [member.queued for group in groups for member, _ in group if not member.pending]
         admissions = (explanation, *map(_explain_group, groups[1:]))
-        return replace(report, admissions=admissions, gated=_gated_pod_keys(waiting))
+        return KueueAnswer(admissions, _gated_pod_keys(waiting))
 
     def _explain_group_with_leads(
         self, group: Sequence[_Diagnosed], pod: Pod | None = None

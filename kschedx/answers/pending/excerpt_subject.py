@@ -1,8 +1,8 @@
 """Guesses what `kschedx why` is meant to explain when it gets pasted text and no target.
 
 An "excerpt" is partial input, such as the pasted output of `kubectl describe pod`. It is often
-about one object, which the user then need not name. This module finds that object, and adds notes
-on what else the text shows, such as other Pending pods or cordoned nodes.
+about one object, which the user then need not name. This module finds that object, and writes
+notes on what else the text shows, such as other Pending pods or cordoned nodes.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.advice.edits.manual import reading_step
 from kschedx.advice.pipeline import KnownFixes, advise
-from kschedx.base.record import replace
+from kschedx.answers.pending.why_parts import RestOfExcerpt, WhyParts
 from kschedx.base.words import format_count, inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.reported.recorded import quoted_reason
 from kschedx.model.api.meta import Object
@@ -33,7 +33,6 @@ from kschedx.model.cluster.workloads.workload_progress import (
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.output.reports.why import WhyReport
 from kschedx.rows.row import Label, Row
 
 _MAX_OBSTACLES: Final = 3
@@ -79,33 +78,35 @@ def _unbound_claims(snapshot: Snapshot, namespace: str | None) -> list[Persisten
     return sorted(pending, key=lambda claim: waits_for_first_pod(claim, snapshot))
 
 
-def with_rest_of_excerpt(
-    report: WhyReport, target: str | None, namespace: str | None, cluster: ClusterView
-) -> WhyReport:
-    """Add notes on what else is Pending beside `target`, the result of `guess_target`.
+def rest_of_excerpt(
+    parts: WhyParts, target: str | None, namespace: str | None, cluster: ClusterView
+) -> RestOfExcerpt:
+    """Return notes on what else is Pending beside `target`, the result of `guess_target`.
 
-    If the report found nothing that waits, suggest what to paste next, and without a target
-    describe the state of the nodes.
+    If `parts` has nothing that waits, suggest what to paste next, and without a target describe the
+    state of the nodes.
     """
     clauses = _describe_other_pending(target, namespace, cluster.snapshot) if target else ()
-    notes = [Row(Label.NOTE, clause) for clause in clauses]
-    report = replace(report, note_rows=(*report.note_rows, *notes))
-    if report.finding or report.explanations or report.admissions:
-        return report
+    notes = (*parts.notes, *(Row(Label.NOTE, clause) for clause in clauses))
+    if parts.has_faulty_workload or parts.explanations or parts.kueue.admissions:
+        return RestOfExcerpt(notes)
     command = kubectl("get", "events", "--all-namespaces", "--field-selector=type=Warning")
     step = reading_step(
         "Paste the output of this command too, to learn which pods wait and why",
         command,
         look_for="FailedScheduling and FailedCreate",
     )
-    report = replace(report, next_steps=advise(KnownFixes([step])))
-    return report if target else _with_node_states(report, cluster)
+    next_steps = advise(KnownFixes([step]))
+    if target:
+        return RestOfExcerpt(notes, next_steps)
+    headline, node_rows = _describe_node_states(cluster)
+    return RestOfExcerpt(node_rows, next_steps, headline)
 
 
-def _with_node_states(report: WhyReport, cluster: ClusterView) -> WhyReport:
-    """Add notes on what keeps pods off the nodes, such as a taint or a lack of room.
+def _describe_node_states(cluster: ClusterView) -> tuple[str, tuple[Row, ...]]:
+    """Return a clause for the verdict, and rows, on what keeps pods off the nodes, such as a taint.
 
-    If every node has such a problem, the first note goes into the report's opening sentence.
+    The clause is empty unless every node has such a problem.
     """
     nodes = cluster.snapshot.all(Node)
     obstacles = {node.name: describe_node_obstacle(node, cluster) for node in nodes.values()}
@@ -126,7 +127,7 @@ def _with_node_states(report: WhyReport, cluster: ClusterView) -> WhyReport:
     has_usable_node = "" in nodes_by_state
     headline = clauses.pop(0) if nodes and not has_usable_node else ""
     rows = tuple(Row(Label.NODES, clause) for clause in clauses)
-    return replace(report, shown_instead=headline, note_rows=rows)
+    return headline, rows
 
 
 def _lack_of_room(node: NodeView) -> str:

@@ -1,20 +1,21 @@
 """Groups the pods that are Pending for the same reasons, and orders the groups for a report.
 
 If 40 replicas of a Deployment all lack CPU, `kschedx why` gives one explanation for the 40 pods.
-Each pod arrives here already explained by a "replay", which computes what the scheduler would
-decide about it.
+Each pod arrives here with the `Outline` of its causes, and the first pod of each group also with an
+`Explanation`.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.answers.pending.replay import AllReplays, ExplainedPod
-from kschedx.base.record import replace
+from kschedx.answers.pending.outline import Outline
+from kschedx.answers.pending.replay import AllReplays
+from kschedx.answers.pending.why_parts import PodGroups
+from kschedx.base.record import Record, replace
 from kschedx.diagnosis.reported.agreement import AgreementStatus, compare_with_recorded
-from kschedx.diagnosis.shared_cause import autoscaler_reaction_key
 from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -24,7 +25,6 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import (
     Explanation,
 )
-from kschedx.output.reports.why import WhyReport
 from kschedx.rows.row import Label, Row
 
 _MISSING_RIGHTS_NOTE: Final = (
@@ -33,89 +33,73 @@ _MISSING_RIGHTS_NOTE: Final = (
 )
 
 
-def grouped_report(
-    replays: AllReplays, explained: list[tuple[Pod, ExplainedPod]], outdated: Container[str] = ()
-) -> WhyReport:
-    """Build the report of the `why` command.
+class OutlinedPod(Record):
+    """A Pending pod with its causes. Pods that the scheduler treats alike share these results."""
 
-    Pods that are Pending for the same reasons form one group. The worst group comes first.
+    pod: Pod
+    outline: Outline
+    explanation: Explanation | None
+    """None if the pod cannot be the first of its group, so that no report shows it."""
+
+
+def group_pods(
+    replays: AllReplays, pods: Sequence[OutlinedPod], outdated: Container[str] = ()
+) -> PodGroups:
+    """Return one explanation for each group of pods with the same reasons, the worst first.
+
     `outdated` has the keys of the pods of older revisions, which come last in their group.
     """
-    groups = group_by_reasons(explained)
+    groups = group_by_reasons(pods)
     for members in groups:
-        members.sort(key=lambda member: member[0].key in outdated)
+        members.sort(key=lambda member: member.pod.key in outdated)
     explanations = sorted(
-        (_merge_explanations(members, replays.snapshot) for members in groups), key=_worst_first
+        (_explain_group(members, replays.snapshot) for members in groups), key=_worst_first
     )
-    notes = list(dict.fromkeys(_sampling_notes(explained)))
-    if explained and Node.__name__ in replays.snapshot.unread:
+    notes = list(dict.fromkeys(_sampling_notes(member.outline for member in pods)))
+    if pods and Node.__name__ in replays.snapshot.unread:
         notes.insert(0, Row(Label.UNSURE, _MISSING_RIGHTS_NOTE))
-    return WhyReport(
-        scheduler=replays.scheduler_names,
-        version_assumed=replays.version_assumed,
-        explanations=tuple(explanations),
-        note_rows=tuple(notes),
+    return PodGroups(
+        tuple(explanations), tuple(notes), replays.scheduler_names, replays.version_assumed
     )
 
 
-def group_by_reasons(
-    explained: Iterable[tuple[Pod, ExplainedPod]],
-) -> list[list[tuple[Pod, ExplainedPod]]]:
+def group_by_reasons(pods: Iterable[OutlinedPod]) -> list[list[OutlinedPod]]:
     """Group the pods that are Pending for the same reasons.
 
     Each group is sorted by the pods' keys.
     """
-    groups: dict[object, list[tuple[Pod, ExplainedPod]]] = {}
-    for pod, result in explained:
-        groups.setdefault(grouping_key(result.explanation), []).append((pod, result))
-    return [sorted(members, key=lambda member: member[0].key) for members in groups.values()]
+    groups: dict[object, list[OutlinedPod]] = {}
+    for member in pods:
+        groups.setdefault(member.outline.grouping_key, []).append(member)
+    return [sorted(members, key=lambda member: member.pod.key) for members in groups.values()]
 
 
-def grouping_key(explanation: Explanation) -> object:
-    """Return a key that is equal for pods that are Pending for the same reasons."""
-    return (
-        explanation.situation,
-        explanation.diagnosis.shared_cause,
-        explanation.lacking_room,
-        tuple((cause.code, cause.subject) for cause in explanation.rejection),
-        tuple(
-            (blocker.cause.code, blocker.subject, len(blocker.nodes))
-            for blocker in explanation.blockers
-        ),
-        explanation.preemption.verdict if explanation.preemption is not None else None,
-        explanation.recorded.reasons if explanation.recorded is not None else None,
-        autoscaler_reaction_key(explanation.scale_up),
-    )
-
-
-def _sampling_notes(explained: Iterable[tuple[Pod, ExplainedPod]]) -> Iterator[Row]:
+def _sampling_notes(outlines: Iterable[Outline]) -> Iterator[Row]:
     """Yield a note for each pod whose node is chosen from only a sample of the fitting nodes.
 
     The scheduler stops searching once it has found enough nodes to score.
     """
-    for _, result in explained:
-        explanation = result.explanation
-        if explanation.sought is not None:  # the number of fitting nodes at which the search stops
+    for outline in outlines:
+        if outline.sought is not None:  # the number of fitting nodes at which the search stops
             yield Row(
                 Label.UNSURE,
-                f"the scheduler scores only the first {explanation.sought} of the "
-                f"{len(explanation.feasible)} nodes that fit ({explanation.sought_by}), so another "
+                f"the scheduler scores only the first {outline.sought} of the "
+                f"{len(outline.feasible)} nodes that fit ({outline.sought_by}), so another "
                 "node may win",
                 is_detail=True,
             )
 
 
-def _merge_explanations(members: list[tuple[Pod, ExplainedPod]], snapshot: Snapshot) -> Explanation:
-    """Return one combined explanation for pods that are Pending for the same reasons."""
-    _, first_result = members[0]
-    explanation = first_result.explanation
-    pods = tuple(PodReference.of(pod) for pod, _ in members)
-    owners = tuple(dict.fromkeys(top_workload(pod, snapshot) for pod, _ in members))
+def _explain_group(members: Sequence[OutlinedPod], snapshot: Snapshot) -> Explanation:
+    """Return the explanation of a group's first pod, extended to all its members."""
+    explanation = next(member.explanation for member in members if member.explanation)
+    pods = tuple(PodReference.of(member.pod) for member in members)
+    owners = tuple(dict.fromkeys(top_workload(member.pod, snapshot) for member in members))
     if explanation.agreement is None:
         return replace(explanation, pods=pods, owners=owners)
     # An agreement says whether the replay matches the message that the real scheduler recorded on a
     # pod. Each pod has its own message, so the group counts how many of them agree.
-    compared = [compare_with_recorded(pod, result.replayed) for pod, result in members]
+    compared = [compare_with_recorded(member.pod, member.outline.replayed) for member in members]
     counts = Counter(agreement.status for agreement in compared)
     return replace(
         explanation,

@@ -19,10 +19,11 @@ from kschedx.advice.remedies.autoscaler.pools import pool_fixes, with_pool_fixes
 from kschedx.advice.remedies.node_search.manual_deletion import find_manual_deletion
 from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
+from kschedx.answers.pending.explaining import explain
 from kschedx.answers.pending.unknown_fields import drop_unproven_results
 from kschedx.answers.question.setup import Setup, control_plane
 from kschedx.base.parallel import ParallelMap, split_into_parts
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import cached_property, replace
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.diagnosis.evidence import Evidence, Subject, workload_evidence
 from kschedx.diagnosis.forecasts.waiting import WaitingSimulations
@@ -30,7 +31,6 @@ from kschedx.diagnosis.investigation import Investigation, investigate, leads_fo
 from kschedx.diagnosis.leads.lead import Lead
 from kschedx.diagnosis.leads.warnings import reported_faults
 from kschedx.diagnosis.replay import ReplayHelpers, replay_pod
-from kschedx.diagnosis.reported.agreement import ReplayedResult
 from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
@@ -40,7 +40,6 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.owners import owners_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import Explanation
-from kschedx.output.reports.explanation_stages import explain
 from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.replay.autoscalers.factory import Autoscaling, autoscaling_of
 from kschedx.replay.engine.attempt import Attempt
@@ -52,18 +51,6 @@ if TYPE_CHECKING:
 
 _MAX_REPORTS: Final = 3
 """The most faults from events and conditions that are listed for a job in a queue."""
-
-
-class ExplainedPod(Record):
-    """The explanation of one pod and a summary of its replay.
-
-    The detailed results for each node are left out, because they are large.
-    """
-
-    replayed: ReplayedResult
-    explanation: Explanation
-    is_outline: bool = False
-    """Whether the explanation has only what it takes to group the pod with similar ones."""
 
 
 class Replay:
@@ -97,7 +84,7 @@ class Replay:
         with_nodes: bool = False,
         with_fixes: bool = False,
         all_fixes: bool = False,
-    ) -> ExplainedPod:
+    ) -> Explanation:
         """Explain the scheduling state of one pod.
 
         `with_nodes` lists every node in the result. `with_fixes` searches for fixes, and
@@ -108,8 +95,8 @@ class Replay:
         )
         explanation = explain(investigation, with_nodes=with_nodes)
         if with_fixes:
-            explanation = self.with_fixes(explanation, investigation, all_fixes=all_fixes)
-        return ExplainedPod(investigation.evidence.replayed_result, explanation)
+            return self.with_fixes(explanation, investigation, all_fixes=all_fixes)
+        return explanation
 
     def with_fixes(
         self,
@@ -133,13 +120,13 @@ class Replay:
         scale_up = explanation.scale_up and with_pool_fixes(
             explanation.scale_up, pool_fixes(evidence)
         )
-        explanation = replace(explanation, fixes=fixes, scale_up=scale_up)
+        what_if = explanation.what_if
         if fixes is not None and explanation.situation is Situation.PREEMPTION_WILL_HELP:
             # Which pods to delete by hand is taken from the fixes. The diagnosis does not need it,
             # so the evidence has left it out to save replays.
             by_hand = find_manual_deletion(fixes, evidence.attempt, self.cluster)
-            explanation = replace(explanation, what_if=replace(evidence.what_if, by_hand=by_hand))
-        return explanation
+            what_if = replace(evidence.what_if, by_hand=by_hand)
+        return replace(explanation, fixes=fixes, scale_up=scale_up, what_if=what_if)
 
     def evidence(
         self,

@@ -15,6 +15,7 @@ from typing import Final
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
+from kschedx.answers.pending.explaining import reported_diagnosis
 from kschedx.answers.pending.replay import AllReplays
 from kschedx.answers.question.resource_pods import ResourcePods
 from kschedx.answers.question.setup import control_plane_of
@@ -53,7 +54,7 @@ from kschedx.model.cluster.workloads.pod_counts import (
 from kschedx.model.cluster.workloads.workload_progress import waits_for_first_pod
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.output.reports.explanation import ExplainedWorkload, ReportedDiagnosis
+from kschedx.output.reports.explanation import ExplainedWorkload
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.rows.row import Label, Row
 
@@ -249,7 +250,7 @@ def _build_explanation(
     """Return the report's entry for a subject, with the fixes that need no simulation."""
     return ExplainedWorkload(
         *(getattr(subject.state, name) for name in WorkloadState.__struct_fields__),
-        diagnosis=ReportedDiagnosis.of(investigation),
+        diagnosis=reported_diagnosis(investigation),
         fixes=advise(KnownFixes(Proposals(investigation).manual_steps)),
         is_fault=is_fault,
     )

@@ -3,13 +3,15 @@
 Start at `why`. The *target* is the object that the user names. Without one, the answer is an
 *overview* of all Pending pods. `AllReplays` computes what the scheduler decides about each pod,
 `investigate` derives a diagnosis from that, and pods with the same reasons are reported as one
-group. The search for fixes is slow, so a *preview* of the report is passed to `on_settled` first.
+group. The results are collected as `WhyParts`, from which the report is built at the end. The
+search for fixes is slow, so a *preview* of the answer is passed to `on_settled` first.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from kschedx.answers.overview.notes import (
@@ -19,8 +21,10 @@ from kschedx.answers.overview.notes import (
     nodes_held_by,
     recovery_rows,
 )
-from kschedx.answers.pending.grouping import group_by_reasons, grouped_report, grouping_key
-from kschedx.answers.pending.replay import AllReplays, ExplainedPod, Replay, map_pending, pods_in
+from kschedx.answers.pending.explaining import explain, summarize, verdict_of
+from kschedx.answers.pending.grouping import OutlinedPod, group_by_reasons, group_pods
+from kschedx.answers.pending.outline import Outline, outline_of
+from kschedx.answers.pending.replay import AllReplays, Replay, map_pending, pods_in
 from kschedx.answers.pending.subjects import (
     OTHER_SUBJECT_WORDS,
     effect_on_cron_job,
@@ -32,10 +36,18 @@ from kschedx.answers.pending.subjects import (
     with_tested_fixes,
 )
 from kschedx.answers.pending.why_additions import (
-    add_nearby_reports,
-    add_overview_and_doubts,
-    add_sibling_count,
+    all_notes,
+    count_siblings,
+    nearby_reports,
     sort_template_faults_first,
+)
+from kschedx.answers.pending.why_parts import (
+    AllPods,
+    KueueAnswer,
+    OneObject,
+    PodGroups,
+    WhyParts,
+    why_report,
 )
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.resource_pods import ResourcePods, find_resource
@@ -73,13 +85,8 @@ from kschedx.model.snapshot.kinds import KUEUE
 from kschedx.model.snapshot.other_objects import with_full_kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import Explanation
-from kschedx.output.reports.explanation_stages import (
-    complete_outline,
-    explain,
-    explain_briefly,
-    outline_of,
-    with_summary,
-)
+from kschedx.output.reports.overview import OverviewRow
+from kschedx.output.reports.pod_verdict import PodVerdict
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.output.reports.why import WhyReport, dead_node_rows
 from kschedx.rows.row import Label, Row
@@ -109,7 +116,7 @@ class WhyQuestion(Record):
     """Whether the report is only for the default text output, which shows few fixes and details."""
     spread: ParallelMap = map_sequentially
     """The function that computes the explanations of many pods, possibly in parallel."""
-    on_settled: OnSettled[WhyReport] = ignore_unfinished
+    on_settled: OnSettled[PodVerdict | WhyReport] = ignore_unfinished
     """A callback that gets previews of the report. It is called only if there is a target."""
 
     def without_previews(self) -> WhyQuestion:
@@ -143,21 +150,37 @@ def why(
     replays = AllReplays(snapshot, setup, on_progress)
     if question.target is None:  # An overview is only shown when it is complete.
         question = question.without_previews()
-    report = _build_report(question, replays)
+    parts = _explain_question(question, replays)
+    overview = _overview_of(parts, replays)
+    is_overview = overview and isinstance(parts.target, AllPods)
     # `snapshot.unknown` has the fields that the input lacks, as in pasted `kubectl describe` text.
-    adds_overview_fixes = question.with_fixes and report.is_overview and not snapshot.unknown
-    if not adds_overview_fixes:
-        return report
-    from kschedx.answers.overview.fixes import with_overview_fixes
+    if not (question.with_fixes and is_overview) or snapshot.unknown:
+        parts = _with_fix_for_remaining_pods(parts, overview, question, replays)
+        return why_report(parts, overview, all_notes(parts, replays), setup.effects)
+    from kschedx.answers.overview.fixes import overview_report_with_fixes
 
-    def answer_for(target: str) -> WhyReport:
-        # Compute the full answer: a row for several workloads may show another fix than the first.
-        row_question = replace(
-            question.without_previews(), target=target, selector=EVERYTHING, for_short_screen=False
-        )
-        return _build_report(row_question, replays)
+    return overview_report_with_fixes(
+        parts, overview, replays, partial(_answer_for_row, question, replays)
+    )
 
-    return with_overview_fixes(report, replays, answer_for)
+
+def _answer_for_row(
+    question: WhyQuestion, replays: AllReplays, target: str, first_notes: Sequence[Row]
+) -> WhyReport:
+    """Return the report on the target of one row of an overview. `first_notes` precede its own."""
+    # Compute the full answer: a row for several workloads may show another fix than the first.
+    question = replace(
+        question,
+        target=target,
+        selector=EVERYTHING,
+        for_short_screen=False,
+        on_settled=ignore_unfinished,
+    )
+    parts = _explain_target(question, replays)
+    overview = _overview_of(parts, replays)
+    parts = _with_fix_for_remaining_pods(parts, overview, question, replays)
+    notes = dict.fromkeys((*first_notes, *all_notes(parts, replays)))
+    return why_report(parts, overview, tuple(notes), replays.setup.effects)
 
 
 def _resolve_target(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> str | None:
@@ -196,32 +219,49 @@ def _find_pods_in_question(
     return []
 
 
-def _build_report(question: WhyQuestion, replays: AllReplays) -> WhyReport:
-    report = add_overview_and_doubts(_explain_question(question, replays), replays)
-    if question.with_fixes and report.overview and report.overview[0].placed_count is not None:
-        from kschedx.answers.overview.remedies import with_fix_for_remaining_pods
+def _overview_of(parts: WhyParts, replays: AllReplays) -> tuple[OverviewRow, ...]:
+    if not parts.target.asked:  # A single pod needs no overview.
+        return ()
+    from kschedx.answers.overview.order import overview_of
 
-        return with_fix_for_remaining_pods(report, replays)
-    return report
+    return overview_of(parts, replays)
 
 
-def _explain_question(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+def _with_fix_for_remaining_pods(
+    parts: WhyParts, overview: Sequence[OverviewRow], question: WhyQuestion, replays: AllReplays
+) -> WhyParts:
+    """Return the parts with a fix, if a workload's pods fit one by one but not together."""
+    if not (question.with_fixes and overview and overview[0].placed_count is not None):
+        return parts
+    from kschedx.answers.overview.remedies import with_fix_for_remaining_pods
+
+    return with_fix_for_remaining_pods(parts, overview[0], replays)
+
+
+def _preview(groups: PodGroups, target: OneObject, replays: AllReplays) -> WhyReport:
+    """Return the report on one object as far as it is known before the search for fixes."""
+    parts = WhyParts(groups, target)
+    overview = _overview_of(parts, replays)
+    return why_report(parts, overview, all_notes(parts, replays), replays.setup.effects)
+
+
+def _explain_question(question: WhyQuestion, replays: AllReplays) -> WhyParts:
     """Explain the target. For pasted output of kubectl, infer the target if there is none."""
     snapshot = replays.snapshot
     is_pasted_text = bool(snapshot.unknown)
     is_open_question = question.target is None and question.selector.empty
     if not (is_pasted_text and is_open_question):
         return _explain_target(question, replays)
-    from kschedx.answers.pending.excerpt_subject import guess_target, with_rest_of_excerpt
+    from kschedx.answers.pending.excerpt_subject import guess_target, rest_of_excerpt
 
     # Pasted text is often about one object, which the user then need not name.
     namespace, pods = pods_in(snapshot, question.namespace)
     target = guess_target(pods, snapshot, namespace)
-    report = _explain_target(replace(question, target=target), replays)
-    return with_rest_of_excerpt(report, target, namespace, replays.any_cluster)
+    parts = _explain_target(replace(question, target=target), replays)
+    return replace(parts, excerpt=rest_of_excerpt(parts, target, namespace, replays.any_cluster))
 
 
-def _explain_target(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+def _explain_target(question: WhyQuestion, replays: AllReplays) -> WhyParts:
     """Look up the target and explain it, including its state in Kueue if it is queued there."""
     snapshot = replays.snapshot
     if question.target is None:
@@ -231,35 +271,54 @@ def _explain_target(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     target = _find_target(snapshot, target_name, question.namespace, admissions)
     # A namespace stands for its pods. One that is being deleted is explained as an object instead.
     if isinstance(target, Namespace) and not target.metadata.deletion_timestamp:
-        report = _explain_all_pending(
-            replace(question, target=None, namespace=target.name), replays
-        )
-        return replace(report, names_namespace=True)
-    if isinstance(target, list):  # The target is known only from Kueue's Workload objects.
-        pods = [pod for queued_job in target for pod in queued_job.pods]
-        explainer = _Explainer(replays, replace(question, for_short_screen=False))
-        report = explainer.with_fixes(grouped_report(replays, explainer.explain_all(pods)))
-        report = replace(report, asked=str(target[0].owner), names_queued=True)
-        queued = target
-    else:
-        queued = (
-            admissions.jobs_of(_object_admitted_by_kueue(target, snapshot)) if admissions else []
-        )
-        if queued:
-            # Kueue's part may come first in the answer and renumber the fixes, so show no preview.
-            question = replace(question.without_previews(), for_short_screen=False)
-        report = _explain_object(target, question, replays)
-        if report.node is not None:  # The answer is only about the node given with --node.
-            return report
-        report = add_nearby_reports(report, target, replays)
-    if admissions is None or not queued:
-        return report
-    return admissions.add_answer(
-        report,
-        queued,
+        question = replace(question, target=None, namespace=target.name)
+        return _explain_all_pending(question, replays, is_named_as_target=True)
+    if isinstance(target, list):
+        return _explain_queued_jobs(target, admissions, question, replays)
+    queued = admissions.jobs_of(_object_admitted_by_kueue(target, snapshot)) if admissions else []
+    if queued:
+        # Kueue's part may come first in the answer and renumber the fixes, so show no preview.
+        question = replace(question.without_previews(), for_short_screen=False)
+    groups, state = _explain_object(target, question, replays)
+    if state.node is not None:  # The answer is only about the node given with --node.
+        return WhyParts(groups, state)
+    also_reported = nearby_reports(target, groups.explanations, state.workload, replays)
+    pod = target if isinstance(target, Pod) else None
+    return WhyParts(groups, state, _ask_kueue(admissions, queued, question, pod), also_reported)
+
+
+def _explain_queued_jobs(
+    jobs: Sequence[QueuedJob],
+    admissions: Admissions | None,
+    question: WhyQuestion,
+    replays: AllReplays,
+) -> WhyParts:
+    """Explain a target that is known only from Kueue's Workload objects."""
+    explainer = _Explainer(replays, replace(question, for_short_screen=False))
+    outlined = explainer.outline_all(pod for job in jobs for pod in job.pods)
+    groups = explainer.with_fixes(group_pods(replays, outlined))
+    # The user asked about the job itself, so "it is admitted" may be all there is to say.
+    kueue = _ask_kueue(admissions, jobs, question, tells_if_admitted=not groups.explanations)
+    return WhyParts(groups, OneObject(str(jobs[0].owner), names_queued=True), kueue)
+
+
+def _ask_kueue(
+    admissions: Admissions | None,
+    jobs: Sequence[QueuedJob],
+    question: WhyQuestion,
+    pod: Pod | None = None,
+    *,
+    tells_if_admitted: bool = False,
+) -> KueueAnswer:
+    """Return why the target's jobs wait for Kueue. `pod` is the target, if that is a pod."""
+    if admissions is None or not jobs:
+        return KueueAnswer()
+    return admissions.explain_in_full(
+        jobs,
         with_fixes=question.with_fixes,
         all_fixes=question.all_fixes,
-        pod=target if isinstance(target, Pod) else None,
+        pod=pod,
+        tells_if_admitted=tells_if_admitted,
     )
 
 
@@ -312,7 +371,7 @@ def _find_target(
 
 def _explain_object(
     target: Object | ResourcePods, question: WhyQuestion, replays: AllReplays
-) -> WhyReport:
+) -> tuple[PodGroups, OneObject]:
     """Explain a pod or a workload. With --node, check one of the pods against that node."""
     snapshot = replays.snapshot
     if question.node is None:
@@ -321,64 +380,67 @@ def _explain_object(
         return _explain_workload(target, question, replays)
     node = find_node(snapshot, question.node)
     if not isinstance(target, Pod):
-        report = _explain_workload(target, question.without_previews(), replays)
-        if report.featured_explanation is None:
-            return report
-        target = snapshot.all(Pod)[report.featured_explanation.pod.key]
+        groups, state = _explain_workload(target, question.without_previews(), replays)
+        if not groups.explanations:
+            return groups, state
+        target = snapshot.all(Pod)[groups.explanations[0].pod.key]
     replay = replays.of(target)
-    report = grouped_report(
-        replays, [(target, replay.explain(target, with_nodes=question.with_nodes))]
-    )
+    investigation = investigate(replay.evidence(target, with_nodes=question.with_nodes))
+    groups = _group_of_one(target, investigation, question, replays)
     view = replay.cluster.nodes[node.name]
-    return replace(report, node=replay_on_node(target, view, replay.cluster, replay.scheduler))
+    return groups, OneObject(node=replay_on_node(target, view, replay.cluster, replay.scheduler))
 
 
-def _explain_pod(pod: Pod, question: WhyQuestion, replays: AllReplays) -> WhyReport:
-    replay = replays.of(pod)
-    with_nodes = question.with_nodes
-    evidence = replay.evidence(pod, with_nodes=with_nodes, with_remedies=question.with_fixes)
-    investigation = investigate(evidence)
-
-    def report_with(explanation: Explanation) -> WhyReport:
-        return grouped_report(replays, [(pod, ExplainedPod(evidence.replayed_result, explanation))])
-
-    # Show the verdict early. The full explanation is slower, as it simulates what waiting brings.
-    brief_report = add_sibling_count(report_with(explain_briefly(investigation)), pod, replays)
-    question.on_settled(brief_report, Settled.VERDICT)
-    report = replace(
-        report_with(explain(investigation, with_nodes=with_nodes)),
-        on_cron_job=effect_on_cron_job(pod, replays),
-        alike_count=brief_report.alike_count,
-        stands_for_workload=brief_report.stands_for_workload,
+def _explain_pod(
+    pod: Pod, question: WhyQuestion, replays: AllReplays
+) -> tuple[PodGroups, OneObject]:
+    evidence = replays.of(pod).evidence(
+        pod, with_nodes=question.with_nodes, with_remedies=question.with_fixes
     )
+    investigation = investigate(evidence)
+    siblings = count_siblings(pod, evidence, replays)
+    # Show the verdict early. The full explanation is slower, as it simulates what waiting brings.
+    verdict = verdict_of(investigation, siblings.count if siblings.are_all else 0)
+    question.on_settled(verdict, Settled.VERDICT)
+    groups = _group_of_one(pod, investigation, question, replays)
+    state = OneObject(siblings=siblings, on_cron_job=effect_on_cron_job(pod, replays))
     if not question.with_fixes:
-        return report
-    question.on_settled(add_overview_and_doubts(report, replays), Settled.OUTLOOK)
-    return _Explainer(replays, question, {pod.key: investigation}).with_fixes(report)
+        return groups, state
+    question.on_settled(_preview(groups, state, replays), Settled.OUTLOOK)
+    return _Explainer(replays, question, {pod.key: investigation}).with_fixes(groups), state
 
 
-def _explain_all_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+def _group_of_one(
+    pod: Pod, investigation: Investigation, question: WhyQuestion, replays: AllReplays
+) -> PodGroups:
+    outline = outline_of(investigation)
+    explanation = explain(investigation, outline, with_nodes=question.with_nodes)
+    return group_pods(replays, [OutlinedPod(pod, outline, explanation)])
+
+
+def _explain_all_pending(
+    question: WhyQuestion, replays: AllReplays, *, is_named_as_target: bool = False
+) -> WhyParts:
     """Explain all Pending pods that the question's namespace and selector match."""
     snapshot = replays.snapshot
     require_namespace(snapshot, question.namespace)
     namespace, pods = pods_in(snapshot, question.namespace)
     pods = [pod for pod in pods if question.selector.matches(pod.labels)]
-    report = grouped_report(replays, _Explainer(replays, question).explain_all(pods))
+    groups = group_pods(replays, _Explainer(replays, question).outline_all(pods))
     asked = "all namespaces" if namespace is None else f"namespace {namespace}"
+    kueue = KueueAnswer()
     if admissions := kueue_admissions_of(replays):
-        report = admissions.add_overview(
-            report, admissions.waiting_jobs(namespace, question.selector)
-        )
+        kueue = admissions.explain_briefly(admissions.waiting_jobs(namespace, question.selector))
     held_up = list(held_up_workloads(replays, namespace, question.selector))
     faulty = [workload for workload in held_up if workload.is_fault]
-    is_empty = not (pods or report.admissions or held_up)
+    is_empty = not (pods or kueue.admissions or held_up)
     notes: tuple[Row, ...] = ()
     if is_empty:  # Without a note, the empty answer could be mistaken for a healthy cluster.
         label_clause = "" if question.selector.empty else " with these labels"
         namespace_clause = "" if namespace is None else f" in {asked}"
         notes += (Row(Label.FOUND, f"no pods{label_clause} were found{namespace_clause}"),)
     if Node.__name__ in snapshot.unread:  # Keep the note on the missing rights to list nodes.
-        notes += report.note_rows
+        notes += groups.notes
     namespace_object = snapshot.get(Namespace, namespace or "")
     if namespace_object is not None and namespace_object.metadata.deletion_timestamp:
         text = f"{asked} is being deleted: to see what holds it, ask about ns/{namespace}"
@@ -386,7 +448,7 @@ def _explain_all_pending(question: WhyQuestion, replays: AllReplays) -> WhyRepor
 
     # Also mention problems that involve no Pending pod. If the answer has other entries, the less
     # important of these notes are shown only with --details.
-    has_others = bool(report.explanations or report.admissions or faulty)
+    has_others = bool(groups.explanations or kueue.admissions or faulty)
     if dead_nodes := DeadNodes.among(pods, snapshot):
         listed = {f"{workload.kind} {workload.namespace}/{workload.name}" for workload in faulty}
         is_already_listed = bool(dead_nodes.waiting) and listed.issuperset(dead_nodes.waiting)
@@ -396,53 +458,50 @@ def _explain_all_pending(question: WhyQuestion, replays: AllReplays) -> WhyRepor
     notes += tuple(recovery_rows(held_up, has_others=has_others))
     held_nodes = nodes_held_by(pods, snapshot)
     notes += tuple(held_node_rows(held_nodes, has_others=has_others))
-    return replace(
-        report,
+    state = AllPods(
         asked=asked,
+        is_named_as_target=is_named_as_target,
         dead_nodes=dead_nodes,
         crashing=tuple(crashes),
         held_nodes=held_nodes,
         all_namespaces=namespace is None,
-        note_rows=notes,
+        notes=notes,
         is_empty=is_empty,
         lacks_pods=snapshot.lacks_pods,
         lacking=tuple(workload for workload in faulty if workload.missing),
         stuck=tuple(workload for workload in faulty if not workload.missing),
         rejected=rejected_pods(pods, snapshot),
     )
+    return WhyParts(groups, state, kueue)
 
 
 def _explain_workload(
     item: Object | ResourcePods, question: WhyQuestion, replays: AllReplays
-) -> WhyReport:
+) -> tuple[PodGroups, OneObject]:
     """Explain the state of a workload, or of any other object with pods, and its Pending pods."""
     subject = subject_for(item, replays.snapshot, replays.setup.server)
     explainer = _Explainer(replays, question)
     # The current revision is the one to repair, so one of its pods must be explained in full.
     pending = [pod for pod in subject.pods if pod.pending]
     outdated = outdated_pod_keys(subject.item, pending, replays.snapshot)
-    explained = explainer.explain_all(pod for pod in pending if pod.key not in outdated)
+    outlined = explainer.outline_all(pod for pod in pending if pod.key not in outdated)
     if outdated:
-        explained += explainer.explain_all(pod for pod in pending if pod.key in outdated)
-    report = grouped_report(replays, explained, outdated)
+        outlined += explainer.outline_all(pod for pod in pending if pod.key in outdated)
+    groups = group_pods(replays, outlined, outdated)
+    explanations = sort_template_faults_first(groups.explanations, subject.pods, outdated)
+    groups = replace(groups, explanations=explanations)
     workload, investigation = investigate_subject(subject, replays)
-    state = subject.state
-    name = f"{state.namespace}/{state.name}".lstrip("/")
-    report = replace(
-        report,
-        explanations=sort_template_faults_first(report.explanations, subject.pods, outdated),
-        rejected=rejected_pods(subject.pods, replays.snapshot),
-        asked=f"{state.kind} {name}",
-        workload=workload,
-    )
-    if not question.with_fixes:
-        return report
-    unfinished = add_overview_and_doubts(report, replays)
-    if settled := unfinished.settled_before_fixes:
-        question.on_settled(unfinished, settled)
-    if investigation is not None:
-        report = replace(report, workload=with_tested_fixes(workload, investigation, replays))
-    return explainer.with_fixes(report)
+    name = f"{subject.state.namespace}/{subject.state.name}".lstrip("/")
+    asked = f"{subject.state.kind} {name}"
+    rejected = rejected_pods(subject.pods, replays.snapshot)
+    if question.with_fixes:
+        preview = _preview(groups, OneObject(asked, workload, rejected), replays)
+        if settled := preview.settled_before_fixes:
+            question.on_settled(preview, settled)
+        if investigation is not None:
+            workload = with_tested_fixes(workload, investigation, replays)
+        groups = explainer.with_fixes(groups, has_workload_fixes=bool(workload.fixes.items))
+    return groups, OneObject(asked, workload, rejected)
 
 
 class _Explainer(Record):
@@ -453,47 +512,46 @@ class _Explainer(Record):
     saved_investigations: dict[str, Investigation] = field(default_factory=dict)
     """By pod key, those that the search for fixes will need. Keeping all takes too much memory."""
 
-    def explain_all(self, pods: Iterable[Pod]) -> list[tuple[Pod, ExplainedPod]]:
-        """Return (pod, explanation) for each of the given pods that is Pending.
+    def outline_all(self, pods: Iterable[Pod]) -> list[OutlinedPod]:
+        """Return the outline of each of the given pods that is Pending.
 
-        A report shows only the *leader* of each group, the pod with the lowest key. The other pods
-        get an *outline*: a cheap explanation that is just enough to find their group.
+        A report shows only the *leader* of each group, the pod with the lowest key. So only the
+        pods that may be leaders also get an explanation.
         """
         pending = {pod.key: pod for pod in pods if pod.pending}
         lowest_key = min(pending, default="")  # This pod certainly leads its group.
         leader_keys: dict[object, str] = {}  # The lowest pod key in each group so far.
 
-        def explain_pod(replay: Replay, pod: Pod) -> ExplainedPod:
+        def explain_pod(replay: Replay, pod: Pod) -> tuple[Outline, Explanation | None]:
             investigation = self._investigate(replay, pod)
             if self._wants_fixes and pod.key == lowest_key:
                 self.saved_investigations[lowest_key] = investigation
             outline = outline_of(investigation)
-            replayed = investigation.evidence.replayed_result
-            group = grouping_key(outline)
+            group = outline.grouping_key
             if group in leader_keys and leader_keys[group] < pod.key:
-                return ExplainedPod(replayed, outline, is_outline=True)
+                return outline, None
             leader_keys[group] = pod.key
             with_nodes = self.question.with_nodes
             if self.question.for_short_screen and not (self.question.target or with_nodes):
-                return ExplainedPod(replayed, with_summary(outline, investigation, with_rows=False))
-            return ExplainedPod(
-                replayed, complete_outline(outline, investigation, with_nodes=with_nodes)
-            )
+                return outline, summarize(investigation, outline)
+            return outline, explain(investigation, outline, with_nodes=with_nodes)
 
         # The simulations for fixes share one work limit, which other processes could not draw on.
         map_function = map_sequentially if self._wants_fixes else self.question.spread
-        explained = map_pending(self.replays, pending.values(), explain_pod, map_function)
+        results = map_pending(self.replays, pending.values(), explain_pod, map_function)
 
-        # `map_pending` explains only one of several equal pods. A leader may thus have received the
-        # outline of a pod with a higher key. Explain such pods again, this time in full.
+        # `map_pending` works on only one of several equal pods. A leader may thus have received the
+        # result of a pod with a higher key, without an explanation. Explain such pods now.
         pods_to_redo = []
-        for members in group_by_reasons(explained):
-            _, leader_result = members[0]
-            if leader_result.is_outline:
-                pods_to_redo.append(pending[leader_result.explanation.pod.key])
+        for leader, *_ in group_by_reasons(OutlinedPod(pod, *result) for pod, result in results):
+            if leader.explanation is None:
+                pods_to_redo.append(pending[leader.outline.pod_key])
         leader_keys.clear()
         redone = {pod.key: explain_pod(self.replays.of(pod), pod) for pod in pods_to_redo}
-        return [(pod, redone.get(result.explanation.pod.key, result)) for pod, result in explained]
+        return [
+            OutlinedPod(pod, *redone.get(outline.pod_key, (outline, explanation)))
+            for pod, (outline, explanation) in results
+        ]
 
     @property
     def _wants_fixes(self) -> bool:
@@ -503,16 +561,15 @@ class _Explainer(Record):
         options = {"with_nodes": self.question.with_nodes, "with_remedies": self._wants_fixes}
         return investigate(replay.evidence(pod, **options, with_drift=False))
 
-    def with_fixes(self, report: WhyReport) -> WhyReport:
+    def with_fixes(self, groups: PodGroups, *, has_workload_fixes: bool = False) -> PodGroups:
         """Add the fixes for each group of pods, or only for the first if no other is shown."""
         if not self._wants_fixes:
-            return report
+            return groups
         # A workload's own fixes are numbered after those of all its pods, so all must be known.
-        has_workload_fixes = report.workload is not None and bool(report.workload.fixes.items)
         only_shown = self.question.for_short_screen and not has_workload_fixes
 
         def search(explanation: Explanation) -> Explanation:
-            if only_shown and explanation is not report.featured_explanation:
+            if only_shown and explanation is not groups.explanations[0]:
                 return explanation
             pod = self.replays.snapshot.all(Pod)[explanation.pod.key]
             replay = self.replays.of(pod)
@@ -521,4 +578,4 @@ class _Explainer(Record):
                 explanation, investigation, all_fixes=self.question.all_fixes, only_shown=only_shown
             )
 
-        return replace(report, explanations=tuple(map(search, report.explanations)))
+        return replace(groups, explanations=tuple(map(search, groups.explanations)))

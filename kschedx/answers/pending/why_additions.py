@@ -1,4 +1,4 @@
-"""Adds context to a report of `kschedx why`, once its pods are explained.
+"""Finds the context for an answer of `kschedx why`, once its pods are explained.
 
 That is: notes on what the input lacks, problems that nearby objects report, and the number of pods
 with the same problem. A report has one `Explanation` for each group of pods, and the *featured* one
@@ -11,22 +11,24 @@ from __future__ import annotations
 from collections.abc import Container, Iterator, Sequence
 from typing import Final
 
+from kschedx.advice.fixes import Fixes
 from kschedx.answers.pending.replay import AllReplays
+from kschedx.answers.pending.why_parts import Siblings, WhyParts
 from kschedx.answers.question.resource_pods import ResourcePods
-from kschedx.base.record import replace
 from kschedx.base.words import inflect, noun_and_names
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.rejections.all_nodes import NO_LONGER_TRIED
 from kschedx.diagnosis.reported.agreement import AgreementStatus
 from kschedx.diagnosis.situation import FITS_NO_NODE
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import REVISION_LABEL
-from kschedx.model.cluster.status.surroundings import Surroundings
+from kschedx.model.cluster.status.surroundings import AlsoReported, Surroundings
 from kschedx.model.cluster.storage.claims import claim_name
 from kschedx.model.cluster.workloads.pod_workload import BARE_POD, top_workload
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.explanation import Explanation
-from kschedx.output.reports.why import WhyReport
+from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.rows.row import Label, Row
 
 _UNKNOWN_RULES_NOTE: Final = (
@@ -37,28 +39,24 @@ _TEMPLATE_FAULT_CODES: Final = ("image-not-pulled", "missing-configuration", "me
 """The codes of the diagnoses that every pod of the same template gets, once it has a node."""
 
 
-def add_overview_and_doubts(report: WhyReport, replays: AllReplays) -> WhyReport:
-    """Return the report with its overview of causes, and with notes on what the input lacks."""
+def all_notes(parts: WhyParts, replays: AllReplays) -> tuple[Row, ...]:
+    """Return the notes of the answer's parts, and then those on what the input lacks."""
     snapshot = replays.snapshot
-    if report.asked:  # This is empty for a single pod, which needs no overview.
-        from kschedx.answers.overview.order import with_overview
-
-        report = with_overview(report, replays)
-    notes = [*report.note_rows]
-    notes += _note_unknown_fields(report, snapshot)
-    notes += _note_unread_claims(report, snapshot)
+    notes = [*parts.notes]
+    notes += _note_unknown_fields(parts.explanations, snapshot)
+    notes += _note_unread_claims(parts.featured_explanation, snapshot)
     notes += (Row(Label.UNSURE, warning) for warning in snapshot.warnings)
-    if any(explanation.was_replayed for explanation in report.explanations):
+    if any(explanation.was_replayed for explanation in parts.explanations):
         notes += replays.setup.version_rows
-    return replace(report, note_rows=tuple(notes), effects=replays.setup.effects)
+    return tuple(notes)
 
 
-def _note_unknown_fields(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:
+def _note_unknown_fields(explanations: Sequence[Explanation], snapshot: Snapshot) -> Iterator[Row]:
     """Yield a note if the scheduler was replayed although the input lacks fields of pods."""
     # A `placement` means that the pod has a node already.
     replayed = [
         explanation
-        for explanation in report.explanations
+        for explanation in explanations
         if explanation.was_replayed and explanation.placement is None
     ]
     if replayed and snapshot.unknown_fields_in(Pod):
@@ -69,12 +67,11 @@ def _note_unknown_fields(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]
         yield Row(Label.UNSURE, _UNKNOWN_RULES_NOTE, is_detail=is_confirmed)
 
 
-def _note_unread_claims(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:
+def _note_unread_claims(featured: Explanation | None, snapshot: Snapshot) -> Iterator[Row]:
     """Yield a note if the pod fits no node, and the input lacks some of its volume claims.
 
     The answer then considers all nodes, although a volume may allow only some of them.
     """
-    featured = report.featured_explanation
     if (
         featured is None
         or featured.situation not in FITS_NO_NODE
@@ -91,12 +88,18 @@ def _note_unread_claims(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:
         yield Row(Label.UNSURE, f"its {claims} not read, and a volume may allow only some nodes")
 
 
-def add_nearby_reports(
-    report: WhyReport, target: Object | ResourcePods, replays: AllReplays
-) -> WhyReport:
-    """Add the problems that objects near the target report, such as the pod's node or volumes."""
+def nearby_reports(
+    target: Object | ResourcePods,
+    explanations: Sequence[Explanation],
+    workload: ExplainedWorkload | None,
+    replays: AllReplays,
+) -> AlsoReported:
+    """Return the problems that objects near the target report, such as the pod's node.
+
+    `explanations` and `workload` are what the answer says about the target already.
+    """
     snapshot = replays.snapshot
-    featured = report.featured_explanation
+    featured = next(iter(explanations), None)
     subjects = [target.resource_object(snapshot) if isinstance(target, ResourcePods) else target]
     nodes: set[str] = set()
     if featured:
@@ -107,45 +110,45 @@ def add_nearby_reports(
 
     # Collect what the answer already says, so that it is not repeated. `statements` are quotes from
     # events and fields, and `leads` name other workloads that may be at fault.
-    diagnoses = [part.diagnosis for part in (featured, report.workload) if part is not None]
+    diagnoses = [part.diagnosis for part in (featured, workload) if part is not None]
     codes = {diagnosis.code for diagnosis in diagnoses}
     quoted = {statement.source for diagnosis in diagnoses for statement in diagnosis.statements}
-    if report.workload is not None and report.workload.recovers:
+    if workload is not None and workload.recovers:
         codes.add("quota-exceeded")  # The Warnings on a quota that frees up would only alarm.
     if featured and featured.scale_up:
         quoted.update(featured.scale_up.events_read)
     shown_leads = [lead for diagnosis in diagnoses for lead in diagnosis.leads if lead.rows]
     named_workloads = {link.key for lead in shown_leads for link in lead.chain}
 
-    pods = [snapshot.all(Pod)[pod.key] for group in report.explanations for pod in group.pods]
+    pods = [snapshot.all(Pod)[pod.key] for group in explanations for pod in group.pods]
     surroundings = Surroundings(
         replays.any_cluster, subjects, nodes, quoted, codes, named_workloads, pods
     )
     # If a fix is proven or nothing is wrong, reports of other objects would only distract.
-    only_own = _is_solved(report) or not report.finding
-    return replace(report, also_reported=surroundings.reports(only_own=only_own))
-
-
-def _is_solved(report: WhyReport) -> bool:
-    """Return whether a simulation has shown that the first fix helps all pods."""
-    fixes = (
-        report.featured_explanation.fixes if report.featured_explanation else report.creation_fixes
+    has_problem = (workload is not None and workload.is_fault) or any(
+        explanation.shows_problem for explanation in explanations
     )
+    main = featured or workload
+    is_solved = main is not None and _is_solved(main.fixes)
+    return surroundings.reports(only_own=is_solved or not has_problem)
+
+
+def _is_solved(fixes: Fixes | None) -> bool:
+    """Return whether a simulation has shown that the first fix helps all pods."""
     if not fixes or not fixes.items:
         return False
     return fixes.items[0].is_simulated and fixes.items[0].solves_problem
 
 
-def add_sibling_count(report: WhyReport, pod: Pod, replays: AllReplays) -> WhyReport:
-    """Add to the report on one pod how many Pending pods of its workload are scheduled alike."""
+def count_siblings(pod: Pod, evidence: Evidence, replays: AllReplays) -> Siblings:
+    """Count the Pending pods of the pod's workload that are scheduled like it."""
     snapshot = replays.snapshot
     replay = replays.of(pod)
     waiting = replay.cluster.waiting
     owner = top_workload(pod, snapshot)
-    (explanation,) = report.explanations
-    fits_a_node = bool(explanation.winners)
+    fits_a_node = evidence.situation not in NO_LONGER_TRIED and evidence.attempt.winners
     if owner.kind == BARE_POD or pod.key not in waiting or fits_a_node:
-        return report
+        return Siblings()
     pending_keys = []
     for other in snapshot.all(Pod).values():
         is_pending_nearby = other.namespace == pod.namespace and other.pending
@@ -162,7 +165,7 @@ def add_sibling_count(report: WhyReport, pod: Pod, replays: AllReplays) -> WhyRe
     # and is not Pending yet. In neither case does the pod stand for a workload.
     has_workload = owner.kind != Pod.kind_name and bool(pod.metadata.uid)
     stands_for_all = has_workload and alike_count == len(pending_keys) and not snapshot.lacks_pods
-    return replace(report, alike_count=alike_count, stands_for_workload=stands_for_all)
+    return Siblings(alike_count, are_all=stands_for_all)
 
 
 def sort_template_faults_first(

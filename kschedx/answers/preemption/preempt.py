@@ -19,6 +19,7 @@ from kschedx.advice.pipeline import advise
 from kschedx.advice.problem import Problem
 from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.culprit import workloads_left_short
+from kschedx.answers.pending.explaining import explain
 from kschedx.answers.pending.replay import AllReplays
 from kschedx.answers.pending.why import WhyQuestion, kueue_admissions_of, why
 from kschedx.answers.preemption.preempt_rows import (
@@ -55,7 +56,6 @@ from kschedx.model.cluster.wording.references import PodReference
 from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.explanation_stages import explain
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.preempt_dry_run import dry_run_report
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished

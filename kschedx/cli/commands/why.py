@@ -137,7 +137,7 @@ def why(
     from kschedx.base.record import replace
     from kschedx.cli.processes import map_in_processes
     from kschedx.model.api.selectors import parse_selector_text
-    from kschedx.output.reports.cards.why import why_card
+    from kschedx.output.reports.cards.why import preview_card
 
     writer = AnswerWriter(snapshot, sources, display, output, details=details, source=setup.source)
     question = WhyQuestion(
@@ -151,7 +151,7 @@ def why(
         for_short_screen=output is PageFormat.TEXT and not (details or all_fixes or fix),
         spread=map_in_processes,
         # A terminal gets the first lines of the answer while the search for fixes goes on.
-        on_settled=writer.on_settled(why_card, fix),
+        on_settled=writer.on_settled(preview_card, fix),
     )
     with writer.progress("explaining") as on_progress:
 

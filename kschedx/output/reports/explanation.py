@@ -4,14 +4,13 @@ An `Explanation` holds all that kschedx has found out by "replaying" the schedul
 computing what the real one would decide. Its "diagnosis" is the one main reason, with a stable
 code. A "row" is one labelled fact, such as "Needs: 2 cpu".
 
-The fields and `@published` properties appear in JSON, except for the `Hidden` fields. The module
-`explanation_stages` builds an `Explanation`.
+The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+`answers/pending/explaining.py` builds an `Explanation`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Mapping
-from typing import TYPE_CHECKING
 
 from kschedx.advice.fixes import Fixes
 from kschedx.base.published import Facts, Hidden, NodeNames, published
@@ -19,11 +18,9 @@ from kschedx.base.record import Record, field, replace
 from kschedx.base.words import as_sentence, as_sentence_unless_ended, join_few_names
 from kschedx.diagnosis.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.forecasts.if_pods_leave import NO_WHAT_IF, PreemptionSummary, WhatIf
-from kschedx.diagnosis.forecasts.outlook import old_pods_outlook
 from kschedx.diagnosis.history.change import RecentChange
 from kschedx.diagnosis.leads.lead import Lead
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
-from kschedx.diagnosis.outage import down_workload
 from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.rejections.blockers import (
     Blocker,
@@ -49,13 +46,10 @@ from kschedx.model.cluster.nodes.pools import Pool
 from kschedx.model.cluster.wording.references import ObjectName, PodReference
 from kschedx.model.cluster.wording.statements import Statement
 from kschedx.model.cluster.workloads.pod_counts import WorkloadState
-from kschedx.model.snapshot.unknown_fields import UNNAMED
+from kschedx.output.reports.pod_verdict import PodVerdict
 from kschedx.replay.engine.attempt import UNKNOWN_SCORING
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.row import Label, Row, in_label_order
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.investigation import Investigation
 
 
 class ReportedDiagnosis(Record):
@@ -102,32 +96,6 @@ class ReportedDiagnosis(Record):
 
     def with_rows(self, *rows: Row) -> ReportedDiagnosis:
         return replace(self, rows=in_label_order((*self.rows, *rows)))
-
-    @classmethod
-    def of(cls, investigation: Investigation, *, with_rows: bool = True) -> ReportedDiagnosis:
-        """Build the report of a diagnosis, with its leads and all of its sentences."""
-        diagnosis = investigation.diagnosis
-        evidence = investigation.evidence
-        outlook = investigation.outlook
-        down = workload_if_down(investigation)
-        if outlook and down:
-            outlook = outlook.during_outage()
-        outlook_texts = [outlook.text] if outlook else []
-        return cls(
-            code=diagnosis.code,
-            state=diagnosis.state(evidence),
-            reason=investigation.reason,
-            shared_reason=investigation.shared_reason,
-            rows=investigation.rows if with_rows else (),
-            outlook=(*outlook_texts, *old_pods_outlook(evidence)),
-            facts={name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
-            leads=tuple(lead.without_facts() for lead in investigation.leads),
-            obstacles=tuple(each.reported for each in investigation.obstacles),
-            clauses=investigation.headline_clauses,
-            shared_cause=investigation.shared_cause,
-            changes=investigation.culprit.changes if investigation.culprit else (),
-            down=down,
-        )
 
 
 class ExplainedWorkload(WorkloadState, kw_only=True):
@@ -280,10 +248,30 @@ class Explanation(Record):
     @published
     def message(self) -> str:
         """The verdict: the pod's state and its cause, in one sentence."""
+        return self.verdict().pod_sentence
+
+    def verdict(self, workload_pod_count: int = 0) -> PodVerdict:
+        """Return the verdict on `pod`. The argument becomes the verdict's field of that name."""
         diagnosis = self.diagnosis
-        reason = f": {diagnosis.reason}" if diagnosis.reason else ""
-        name = "The pod" if self.pod.name == UNNAMED else f"Pod {self.pod.key}"
-        return f"{name} {diagnosis.state}{reason}."
+        return PodVerdict(
+            pod=self.pod,
+            workload=self.owners[0],
+            situation=self.situation,
+            code=diagnosis.code,
+            state=diagnosis.state,
+            reason=diagnosis.reason,
+            down=diagnosis.down,
+            lacks_status=self.lacks_status,
+            is_stuck_on_node=self.stuck,
+            workload_pod_count=workload_pod_count,
+        )
+
+    @property
+    def shows_problem(self) -> bool:
+        """Whether the pod is unscheduled, does not start on its node, or no longer fits it."""
+        if self.situation.finding or self.stuck:
+            return True
+        return self.placement is not None and bool(self.placement.drift)
 
     @published
     def summary(self) -> str:
@@ -404,9 +392,9 @@ class Explanation(Record):
             yield Topic.ROLLOUT, f"{stopped_rollout.command} simulates it step by step"
 
 
-def workload_if_down(investigation: Investigation) -> ObjectName | None:
-    """Return the pod's workload if it is known to have no Ready pod; otherwise None."""
-    evidence = investigation.evidence
-    if investigation.diagnosis.lacks_status(evidence):
-        return None  # a pod without a status in the input may well be running
-    return down_workload(evidence)
+class ExplanationSummary(Explanation):
+    """An explanation with only what the short text overview of many Pending pods shows.
+
+    Its diagnosis has no rows, and the details, such as `funnel` and `requests`, are left empty. It
+    is never written as JSON.
+    """

@@ -11,7 +11,7 @@ The fields and `@published` properties appear in JSON, except for the `Hidden` f
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.fix import Fix
@@ -36,8 +36,9 @@ from kschedx.model.cluster.status.surroundings import AlsoReported
 from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.cluster.workloads.pod_workload import BARE_POD
 from kschedx.output.reports.admission import AdmissionExplanation
-from kschedx.output.reports.explanation import ExplainedWorkload, Explanation, ReportedDiagnosis
+from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.overview import Incident, OverviewRow, overview_rows
+from kschedx.output.reports.pod_verdict import PodVerdict, verdict_subject
 from kschedx.output.reports.report import Report
 from kschedx.output.reports.settled import Settled
 from kschedx.replay.simulate.effect import Effect, harmed_effects
@@ -121,8 +122,6 @@ class WhyReport(Report, kw_only=True):
     """For pasted text without a Pending pod: a clause on what it does show, such as a taint."""
     next_steps: Hidden[Fixes | None] = None
     """For pasted text without a Pending pod: which further output the user should paste."""
-    names_namespace: Hidden[bool] = False
-    """Whether the question named a namespace as its target, such as "ns/shop"."""
     names_queued: Hidden[bool] = False
     """Whether the question named a Workload of Kueue or its owner, such as a RayJob."""
     alike_count: Hidden[int] = 0
@@ -161,20 +160,8 @@ class WhyReport(Report, kw_only=True):
             or bool(self.faulty_workloads)
             or (self.is_overview and bool(harmed_effects(self.effects)))
             or any(admission.finding for admission in self.admissions)
-            or any(map(_shows_problem, self.explanations))
+            or any(explanation.shows_problem for explanation in self.explanations)
         )
-
-    @property
-    def unranked_rows(self) -> tuple[OverviewRow, ...]:
-        """The rows from which `overview` is made, before they are sorted and get their fixes."""
-        if not self.asked:  # the question is about a single pod
-            return ()
-        rejected = self.unreplaced_rejected_pods if self.workload is None else ()
-        admissions = self.admissions
-        if self._is_about_one_object:
-            # Once Kueue has reserved quota for the workload, it is not listed as a cause.
-            admissions = tuple(admission for admission in admissions if not admission.has_quota)
-        return overview_rows(self.shown_explanations, self.faulty_workloads, rejected, admissions)
 
     @property
     def faulty_workloads(self) -> tuple[ExplainedWorkload, ...]:
@@ -199,11 +186,7 @@ class WhyReport(Report, kw_only=True):
     @property
     def shown_explanations(self) -> tuple[Explanation, ...]:
         """The explanations, without those that only say that pods wait for Kueue."""
-        shown = []
-        for explanation in self.explanations:
-            if any(pod.key not in self.gated for pod in explanation.pods):
-                shown.append(explanation)
-        return tuple(shown)
+        return without_gated(self.explanations, self.gated)
 
     @property
     def admission(self) -> AdmissionExplanation | None:
@@ -215,15 +198,8 @@ class WhyReport(Report, kw_only=True):
         """The verdict, in one or two sentences."""
         if self.admission is not None:
             return self.admission.message
-        if self.stands_for_workload:
-            first = self.explanations[0]
-            pods = _describe_pending_pods(self.alike_count, first)
-            subject = _verdict_subject(str(first.owners[0]), first.diagnosis)
-            return _with_reason(f"{subject} has {pods}", first.diagnosis.reason, first)
-        if not self.asked:  # the question is about a single pod
-            first = self.explanations[0]
-            down = first.diagnosis.down
-            return f"{first.message} {down} is down." if down else first.message
+        if not self.asked:
+            return self.pod_verdict.message
         if self.workload is not None:
             return self._workload_headline(self.workload)
         if self.full_answer:
@@ -231,6 +207,11 @@ class WhyReport(Report, kw_only=True):
         if self.overview and (incident := self.overview[0].incident) is not None:
             return self._incident_headline(self.overview[0], incident)
         return self._overview_headline
+
+    @property
+    def pod_verdict(self) -> PodVerdict:
+        """The verdict, if the question is about a single pod."""
+        return self.explanations[0].verdict(self.alike_count if self.stands_for_workload else 0)
 
     def _incident_headline(self, row: OverviewRow, incident: Incident) -> str:
         """Return the verdict if the first row is one fault that holds up several workloads."""
@@ -340,21 +321,22 @@ class WhyReport(Report, kw_only=True):
         if not self.pod_count:
             return workload_headline(workload)
         first = self.featured_explanation or self.explanations[0]
-        subject = _verdict_subject(self.asked, first.diagnosis)
+        verdict = first.verdict()
+        subject = verdict_subject(self.asked, verdict.down)
         verb = _VERBS_BY_KIND.get(workload.kind, "has")
-        has_pods = f"{subject} {verb} {_describe_pending_pods(self.pod_count, first)}"
+        has_pods = f"{subject} {verb} {verdict.describe_pending_pods(self.pod_count)}"
         if self._reason_count > 1 and not self.one_fix_helps_all:
             cause = f"Pod {first.pod.name}: {first.diagnosis.reason or first.diagnosis.state}"
             return f"{has_pods}, for {self._reason_count} reasons. {cause}."
         if self.overview and self.overview[0].placed_count is not None:
             # Each pod fits by itself, but not all of them do. Only the overview's row says that.
-            return _with_reason(has_pods, self.overview[0].message, first)
+            return verdict.with_reason(has_pods, self.overview[0].message)
         # Name the pod if the reason may hold only for that pod, as in a DaemonSet.
         sizes_differ = first.diagnosis.code == "pod-too-large" and len(self.explanations) > 1
         is_per_pod = workload_kind(workload.kind).one_per_node or sizes_differ
         if self.pod_count > 1 and (is_per_pod or self._reason_count > 1):
             has_pods += f", such as {first.pod.name}"
-        return _with_reason(has_pods, first.diagnosis.reason, first)
+        return verdict.with_reason(has_pods, verdict.reason)
 
     @property
     def featured_explanation(self) -> Explanation | None:
@@ -363,9 +345,9 @@ class WhyReport(Report, kw_only=True):
         None if the report is an overview of all Pending pods, if it explains no pod, or if the
         workload still waits for quota from Kueue.
         """
-        if self.admission is not None and not self.admission.has_quota:
+        if not self._is_about_one_object:
             return None
-        return next(iter(self.shown_explanations), None) if self._is_about_one_object else None
+        return featured_among(self.shown_explanations, self.admissions)
 
     @property
     def shown_workload(self) -> ExplainedWorkload | None:
@@ -453,32 +435,24 @@ class WhyReport(Report, kw_only=True):
         return sorted(all_fixes, key=lambda fix: fix.rule == LONGER_SEARCH)
 
 
-def _shows_problem(explanation: Explanation) -> bool:
-    """Return whether a pod is unscheduled, does not start on its node, or no longer fits it."""
-    if explanation.situation.finding or explanation.stuck:
-        return True
-    return explanation.placement is not None and bool(explanation.placement.drift)
+def without_gated(
+    explanations: Iterable[Explanation], gated: Container[str]
+) -> tuple[Explanation, ...]:
+    """Return the explanations that have a pod whose key is not among the `gated` ones."""
+    shown = []
+    for explanation in explanations:
+        if any(pod.key not in gated for pod in explanation.pods):
+            shown.append(explanation)
+    return tuple(shown)
 
 
-def _verdict_subject(name: str, diagnosis: ReportedDiagnosis) -> str:
-    """Return the words before the verb of a verdict, such as "Deployment shop/web is down and"."""
-    return f"{name} is down and" if diagnosis.down and str(diagnosis.down) == name else name
-
-
-def _describe_pending_pods(count: int, first: Explanation) -> str:
-    """Return words such as "3 Pending pods", or "1 Pending pod, db-0" for a StatefulSet."""
-    pods = format_count(count, "pod" if first.lacks_status else "Pending pod")
-    # A name with an ordinal is worth mentioning, because the pod's replacement gets it too.
-    if count == 1 and first.owners and workload_kind(first.owners[0].kind).has_ordinals:
-        return f"{pods}, {first.pod.name}"
-    return pods
-
-
-def _with_reason(has_pods: str, reason: str, first: Explanation) -> str:
-    """End a clause such as "Deployment shop/web has 3 Pending pods" with the reason."""
-    if first.lacks_status:
-        return f"{has_pods} whose state is not known: the input has no status."
-    return f"{has_pods}: {reason}."
+def featured_among(
+    explanations: Sequence[Explanation], admissions: Sequence[AdmissionExplanation]
+) -> Explanation | None:
+    """Return the explanation to show in full for one object; None if that waits for quota."""
+    if admissions and not admissions[0].has_quota:
+        return None
+    return next(iter(explanations), None)
 
 
 def _count_clauses(*counts: tuple[int, str, str, str]) -> list[str]:
@@ -507,7 +481,7 @@ def workload_details(workload: ExplainedWorkload) -> Iterator[TopicParagraph]:
 def workload_headline(workload: ExplainedWorkload) -> str:
     """Return the verdict on a workload itself, as opposed to one on its Pending pods."""
     key = f"{workload.namespace}/{workload.name}".removeprefix("/")  # it may have no namespace
-    subject = _verdict_subject(f"{workload.kind} {key}", workload.diagnosis)
+    subject = verdict_subject(f"{workload.kind} {key}", workload.diagnosis.down)
     return f"{subject} {workload.diagnosis.state}: {workload.diagnosis.reason}."
 
 

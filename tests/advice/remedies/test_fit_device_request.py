@@ -28,7 +28,7 @@ def fixes(*objects: Object, minor: int = 35) -> tuple[list[str], list[str], list
     held = snapshot(*objects)
     asked = held.get(Pod, "default/new")
     assert asked is not None
-    found = replay(held, Release(minor)).explain(asked, with_fixes=True).explanation.fixes
+    found = replay(held, Release(minor)).explain(asked, with_fixes=True).fixes
     assert found is not None
     replayed = [fix for fix in found.items if fix.is_simulated]
     edits = [edit for fix in replayed for edit in fix.edits if edit.code != "add-node"]

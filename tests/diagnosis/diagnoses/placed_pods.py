@@ -51,7 +51,7 @@ def held(*objects: Object) -> Snapshot:
 
 
 def explained(cluster: Snapshot) -> Explanation:
-    return replay(cluster).explain(cluster.all(Pod)["default/p"], with_fixes=True).explanation
+    return replay(cluster).explain(cluster.all(Pod)["default/p"], with_fixes=True)
 
 
 NO_IP = event(

@@ -22,7 +22,7 @@ def wanted(**fields: Any) -> Object:
 def remarks_of(held: Snapshot, key: str = "default/wanted") -> tuple[Remark, ...]:
     asked = held.get(Pod, key)
     assert asked is not None
-    return replay_of(held, Release(35)).explain(asked).explanation.remarks
+    return replay_of(held, Release(35)).explain(asked).remarks
 
 
 def texts(*objects: Object) -> list[tuple[str, str]]:

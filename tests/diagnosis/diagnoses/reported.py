@@ -21,7 +21,7 @@ FULL = (pod("big", node="n1", requests={"cpu": "4"}), pod(requests={"cpu": "1"})
 
 def explained(*objects: Object, **changes: Any) -> Explanation:
     held = replace(snapshot(node("n1"), *objects), taken_at="2026-03-01T10:00:00Z", **changes)
-    return replay(held).explain(held.all(Pod)["default/p"], with_fixes=True).explanation
+    return replay(held).explain(held.all(Pod)["default/p"], with_fixes=True)
 
 
 def told(*objects: Object, **changes: Any) -> str:

@@ -27,7 +27,7 @@ UNREADY = {"conditions": [{"type": "Ready", "status": "False"}]}
 
 def explained(*objects: Object) -> Explanation:
     held = replace(snapshot(*objects), taken_at=NOW)
-    return replay(held).explain(held.all(Pod)["default/p"], with_fixes=True).explanation
+    return replay(held).explain(held.all(Pod)["default/p"], with_fixes=True)
 
 
 def wanted(cpu: str = "1", more: Mapping[str, str] | None = None, **fields: Any) -> Pod:

@@ -28,7 +28,7 @@ def messages(*objects: Object, complete: bool = True) -> dict[str, str]:
     held = snapshot(*objects, complete=complete)
     asked = held.get(Pod, "default/new")
     assert asked is not None
-    explanation = replay(held).explain(asked).explanation
+    explanation = replay(held).explain(asked)
     return {remark.code: remark.message for remark in explanation.remarks}
 
 
@@ -78,7 +78,7 @@ def test_the_scheduler_frees_devices_that_no_pod_can_reach() -> None:
     asked = held.get(Pod, "default/new")
     assert asked is not None
 
-    card = parts_of(replay(held).explain(asked).explanation)
+    card = parts_of(replay(held).explain(asked))
 
     assert card.lacks({"verdict": "claim shared", "outlook": ("waits until", "freed")}) == []
 

@@ -34,7 +34,7 @@ def explained(*objects: Object, complete: bool = True) -> Explanation:
     held = replace(snapshot(*objects, complete=complete), taken_at=NOW)
     asked = held.get(Pod, "default/p")
     assert asked is not None
-    return replay(held).explain(asked).explanation
+    return replay(held).explain(asked)
 
 
 def code(*objects: Object) -> str:

@@ -22,7 +22,7 @@ IN_WORKLOAD = {"workloadRef": {"name": "train", "podGroup": "workers"}}
 
 def explained(*objects: Object, **changes: Any) -> Explanation:
     held = replace(snapshot(node("n1"), *objects), **{"taken_at": NOW, **changes})
-    return replay(held).explain(held.all(Pod)["default/p"]).explanation
+    return replay(held).explain(held.all(Pod)["default/p"])
 
 
 def owned(kind: str) -> dict[str, Any]:

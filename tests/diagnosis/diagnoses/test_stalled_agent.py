@@ -58,7 +58,7 @@ def test_the_answer_says_why_the_agent_has_no_pod(
 ) -> None:
     cluster = snapshot(*objects)
 
-    found = replay(cluster).explain(cluster.all(Pod)["default/p"], with_fixes=True).explanation
+    found = replay(cluster).explain(cluster.all(Pod)["default/p"], with_fixes=True)
 
     lead = found.diagnosis.leads[0]
     assert (lead.code, [cause.code for cause in lead.because]) == ("actor-broken", because)

@@ -22,6 +22,7 @@ from kschedx.output.reports.cards.overview import overview_entries
 from kschedx.output.reports.cards.why_rows import doubt_rows, other_pod_rows, workload_rows
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.overview import OverviewRow
+from kschedx.output.reports.pod_verdict import PodVerdict
 from kschedx.output.reports.why import WhyReport, workload_headline
 from kschedx.rows.effects import effect_table
 from kschedx.rows.row import Label, Row, fit_rows_to_card, in_label_order
@@ -69,6 +70,13 @@ def why_card(report: WhyReport) -> Card:
         next_question=next_question,
         basis=tuple(filter(None, (report.footer, report.agreement_sentence, *report.limits))),
     )
+
+
+def preview_card(preview: PodVerdict | WhyReport) -> Card:
+    """Return the card for what is known of an answer before its fixes."""
+    if isinstance(preview, WhyReport):
+        return why_card(preview)
+    return Card(verdict=preview.message, tone=_pod_tone(preview))
 
 
 def _main_card_rows(report: WhyReport) -> Iterator[Row]:
@@ -182,10 +190,15 @@ def _tone(report: WhyReport) -> Tone:
     """Return how good or bad the main card's verdict is, which gives its colour."""
     if report.admission is not None:
         return Tone.WRONG if report.admission.finding else Tone.NEUTRAL
+    if not report.asked:  # the question is about a single pod
+        return _pod_tone(report.pod_verdict)
     main = report.featured_explanation or report.workload
     if report.dead_nodes or (main and main.diagnosis.code in _DEAD_NODE_CODES):
         return Tone.WRONG
-    is_about_one_pod = not report.asked
-    if is_about_one_pod and not report.explanations[0].stuck:
-        return situation_tone(report.explanations[0].situation)
     return Tone.WRONG if report.finding or report.crashing else Tone.RIGHT
+
+
+def _pod_tone(verdict: PodVerdict) -> Tone:
+    if verdict.is_stuck_on_node or verdict.code in _DEAD_NODE_CODES:
+        return Tone.WRONG
+    return situation_tone(verdict.situation)
