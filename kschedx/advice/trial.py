@@ -6,7 +6,7 @@ from the commands that the user would run.
 
 import enum
 from collections.abc import Collection, Sequence
-from typing import NamedTuple, Self
+from typing import TYPE_CHECKING, NamedTuple, Self
 
 from kschedx.advice.repetition import Repetition
 from kschedx.base.record import Record, replace
@@ -14,6 +14,9 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.effect import Effect, harmed_effects
 from kschedx.replay.simulate.outcome import Outcome, StopCode
 from kschedx.rows.outcomes import Dip
+
+if TYPE_CHECKING:
+    from kschedx.changes.verdicts.risk import RiskKey
 
 
 class Proof(enum.Enum):
@@ -92,7 +95,7 @@ class Trial(Record):
     """How many workloads still have the risk that the fix is meant to remove."""
     repetition: Repetition | None = None
     """What happens in the next rollout or drain after the fix; None if that was not tested."""
-    risk_keys: tuple[object, ...] = ()
+    risk_keys: "tuple[RiskKey, ...]" = ()
     """The keys of all risks that the user's script has with the fix."""
     before_change: tuple[Effect, ...] | None = None
     """What the fix's commands do to Ready pods before the user's change; None if not simulated."""

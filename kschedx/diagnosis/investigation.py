@@ -24,8 +24,10 @@ from kschedx.diagnosis.evidence import Evidence, workload_evidence
 from kschedx.diagnosis.forecasts.higher_priority import HelpfulPriority
 from kschedx.diagnosis.forecasts.outlook import Outlook, recovery_outlook
 from kschedx.diagnosis.forecasts.preemption_rows import (
+    knows_why_not_preempting,
     lowest_priority_that_helps,
     may_need_priority,
+    outcome_with_victims,
     victim_rows,
 )
 from kschedx.diagnosis.forecasts.priority_claim import (
@@ -145,12 +147,13 @@ class Investigation(TracedDiagnosis):
     def should_suggest_priority(self) -> bool:
         """Whether the answer should look for a higher priority with which the pod could preempt.
 
-        That is so if the answer explains this pod in full, and says that preemption does not help
-        at the pod's own priority.
+        That is so if the answer explains this pod in full, and it is known what preemption does at
+        the pod's own priority.
         """
-        if not (self.evidence.is_featured and may_need_priority(self.evidence)):
+        evidence = self.evidence
+        if not (evidence.is_featured and may_need_priority(evidence)):
             return False
-        return any(row.label is Label.PREEMPTION for row in self.rows)
+        return knows_why_not_preempting(evidence) or outcome_with_victims(evidence) is not None
 
     @cached_property
     def has_claim_to_priority(self) -> bool:
@@ -171,7 +174,7 @@ class Investigation(TracedDiagnosis):
     def is_preemption_in_question(self) -> bool:
         """Whether the reader may expect the pod to preempt, or may want it to."""
         evidence = self.evidence
-        preempts = evidence.pod.status.nominated_node_name or victim_rows(evidence)
+        preempts = evidence.pod.status.nominated_node_name or outcome_with_victims(evidence)
         return bool(preempts) or outranks_running_pods(evidence) or self.has_claim_to_priority
 
     @cached_property

@@ -11,7 +11,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterable, Iterator
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import RejectedFix
@@ -117,6 +117,18 @@ class FindingSearch(Record, eq=False):
     """The corrections that were tried, if a mistake in the manifests is the cause; else None."""
 
 
+class FindingKey(NamedTuple):
+    """The identity of a finding. It stays the same if lines move or the cluster changes.
+
+    Users store these three strings in baselines, and their hash is the finding's fingerprint. So
+    neither their order nor the spelling of an `about` may change.
+    """
+
+    rule: str
+    object: str
+    about: str
+
+
 class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
     """A risk or a doubt that one object causes, with its rule and its place."""
 
@@ -175,9 +187,8 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
         return self.place if self.field is None else self.field.place
 
     @property
-    def key(self) -> tuple[str, str, str]:
-        """The identity of the finding. It stays the same if lines move or the cluster changes."""
-        return self.rule, str(self.object), self.about
+    def key(self) -> FindingKey:
+        return FindingKey(self.rule, str(self.object), self.about)
 
     @published
     def fingerprint(self) -> str:

@@ -37,7 +37,6 @@ from kschedx.rows.row import Label, Row
 
 _MAY_BE_PATCHED: Final = "a patch that this check does not include may set that field"
 _MAY_GET_VALUES: Final = "its chart was rendered with only its default values"
-_SAYS_EMPTY: Final = ("is required", "must not be empty")
 _NAME_IN_TEMPLATE: Final = ("spec", "template", "metadata", "name")
 
 
@@ -85,7 +84,7 @@ def _may_be_partial(item: GitOpsObject, faults: list[GitOpsFault]) -> bool:
 def _may_be_filled_in(fault: GitOpsFault) -> bool:
     """Return whether the fault is that a field is missing or empty."""
     violation = fault.violation
-    is_empty = violation.subject == "" or violation.why.startswith(_SAYS_EMPTY)
+    is_empty = violation.subject == "" or violation.lacks_value
     return violation.is_absence or is_empty
 
 

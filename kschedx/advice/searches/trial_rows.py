@@ -18,7 +18,7 @@ from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.detection.detectors.availability import workload_risks
-from kschedx.changes.verdicts.risk import Risk, RiskCode
+from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskKey
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
@@ -253,7 +253,6 @@ def _is_remainder_of_loss(risk: Risk, goal: GoalSearch) -> bool:
     """
     if risk.code is not RiskCode.OUTAGE or risk.effect is None:
         return False
-    losses = (
-        known.effect for known in goal.known_risks if known.key == (RiskCode.LOSS, risk.workload)
-    )
+    loss_key = RiskKey(RiskCode.LOSS, risk.workload)
+    losses = (known.effect for known in goal.known_risks if known.key == loss_key)
     return any(loss and loss.lowest.min <= risk.effect.lowest.min for loss in losses)

@@ -22,7 +22,7 @@ from kschedx.base.record import replace
 from kschedx.base.work import free_of_charge
 from kschedx.changes.detection.next_runs import next_run_in
 from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode, RiskKey
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.clock import Timing
@@ -111,7 +111,7 @@ class KnownCases:
             for effect in source.report.effects
             if effect.owner == owner
         )
-        entries: dict[object, FragileWorkload] = {}
+        entries: dict[RiskKey, FragileWorkload] = {}
         for effect in effects:
             for entry in sources[effect.owner].workloads:
                 if entry.risk.workload == effect.workload:

@@ -181,7 +181,7 @@ class SimulatedCase(Record):
 
 def entry_key(entry: FragileWorkload) -> object:
     """Return a key for what an entry is about: a workload, or something like the control plane."""
-    return entry.risk.workload or entry.risk.clause
+    return entry.risk.workload or entry.risk.key
 
 
 def _blocked_pods(result: ChangeResult) -> Sequence[UnevictedPod]:

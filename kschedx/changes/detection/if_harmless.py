@@ -37,7 +37,7 @@ def _describe_if_harmless(result: ChangeResult) -> str:
     elif not result.is_ok_but_for_doubts:
         return ""
     if risks := result.assessment.risks:
-        is_new = not known_risks or known_risks[0].clause != risks[0].clause
+        is_new = not known_risks or not risks[0].predicts_same_as(known_risks[0])
         return f"{IF_HARMLESS}, {risks[0].clause}." if is_new else ""
     is_safe = result.assessment.verdict is Verdict.OK or result.is_ok_but_for_doubts
     # If no pod is simulated, the doubt is about all that the change does, and nothing is to add.

@@ -25,7 +25,7 @@ from kschedx.base.words import (
     join_all,
 )
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
-from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, Verdict
+from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskKey, Verdict
 from kschedx.changes.verdicts.same_risk import (
     grouped_risks,
     is_same_risk,
@@ -67,7 +67,7 @@ class Assessment(Record):
     @classmethod
     def of(cls, risks: Iterable[Risk], doubts: Iterable[Doubt] = ()) -> Self:
         """Return an assessment with the worst risks first, and without repeated risks or doubts."""
-        by_key: dict[object, Risk] = {}
+        by_key: dict[RiskKey, Risk] = {}
         for risk in sorted(risks, key=lambda risk: risk.order):
             by_key.setdefault(risk.key, risk)
         by_message: dict[str, Doubt] = {}

@@ -7,11 +7,12 @@ the object written by the change that causes it, at which `kschedx check` points
 """
 
 from enum import Enum, StrEnum, auto
-from typing import Any, Final, Self
+from typing import Any, Final, NamedTuple, Self
 
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -220,6 +221,18 @@ class ChangeOutcome(StrEnum):
         return list(ChangeOutcome).index(self)
 
 
+class RiskKey(NamedTuple):
+    """The identity of a risk, which does not depend on its words.
+
+    Risks of one change with the same key are duplicates. A risk is new with a fix if the change
+    alone has no risk with its key.
+    """
+
+    code: RiskCode
+    workload: ObjectName | None
+    subject: RiskSubject | None = None
+
+
 class Risk(Record):
     """One harm that a change would or may do."""
 
@@ -273,6 +286,13 @@ class Risk(Record):
     """Whether `clause` says that a stuck rollout leaves the workload with no Ready pod."""
     shared_cause: Hidden[str] = ""
     """A shorter `cause` that other workloads can share, without pod and node; may be empty."""
+    subject: Hidden[RiskSubject | None] = None
+    """What tells the risk from others with its code and workload.
+
+    A risk needs one if it has no workload, or if its code is SIDE_EFFECT or UNDONE.
+    """
+    has_origin_text: Hidden[bool] = False
+    """Whether the risk and its origin say the same, so that their texts change together."""
 
     @classmethod
     def of(cls, code: RiskCode, topic: RiskTopic, origin: RiskOrigin) -> Self:
@@ -282,20 +302,32 @@ class Risk(Record):
             has_pods and code is not RiskCode.BLOCKS_DRAIN
         )
         workload = origin.object if is_workload_at_risk else None
-        risk = cls(code, workload, origin.headline, origin.label)
-        risk = replace(risk, rows=origin.rows, is_certain=not topic.is_conditional)
-        return risk.caused_by(topic, origin)
+        return cls(
+            code,
+            workload,
+            origin.headline,
+            origin.label,
+            is_certain=not topic.is_conditional,
+            rows=origin.rows,
+            topic=topic,
+            origin=origin,
+            subject=subject_of_origin(topic, origin),
+            has_origin_text=True,
+        )
 
-    def caused_by(self, topic: RiskTopic, origin: RiskOrigin) -> Self:
-        """Return the risk with this topic and origin, and with its own text unchanged."""
-        return replace(self, topic=topic, origin=origin)
+    def caused_by(self, topic: RiskTopic, origin: RiskOrigin, *, says_same: bool = False) -> Self:
+        """Return the risk with this topic and origin, and with its own text unchanged.
+
+        `says_same` is True if the origin describes this very risk, and not only its cause.
+        """
+        return replace(self, topic=topic, origin=origin, has_origin_text=says_same)
 
     def with_origin(self, origin: RiskOrigin) -> Self:
         """Return the risk with another origin.
 
         If the risk has taken its text from the old origin, it takes that of the new one.
         """
-        if self.origin is None or self.clause != self.origin.headline:
+        if not self.has_origin_text:
             return replace(self, origin=origin)
         return replace(
             self, clause=origin.headline, cause=origin.label, rows=origin.rows, origin=origin
@@ -322,12 +354,19 @@ class Risk(Record):
         return f"{self.clause}: {self.cause}" if self.cause else self.clause
 
     @property
-    def key(self) -> tuple[RiskCode, object]:
-        """The identity of the risk. Risks of one change with the same key are duplicates."""
+    def key(self) -> RiskKey:
         # A workload has at most one risk with each code, except for these two codes.
         if self.code in (RiskCode.SIDE_EFFECT, RiskCode.UNDONE) or not self.workload:
-            return self.code, self.message
-        return self.code, self.workload
+            return RiskKey(self.code, self.workload, self.subject)
+        return RiskKey(self.code, self.workload)
+
+    def predicts_same_as(self, other: Self) -> bool:
+        """Return whether `other` is the same risk, just as certain and with the same Ready pods."""
+        if self.key != other.key or self.is_certain != other.is_certain:
+            return False
+        if self.effect is None or other.effect is None:
+            return self.effect is other.effect
+        return (self.effect.lowest, self.effect.after) == (other.effect.lowest, other.effect.after)
 
     @property
     def order(self) -> tuple[object, ...]:
@@ -376,14 +415,19 @@ class Doubt(Record):
         return replace(self, message=message, rows=origin.rows, origin=origin)
 
     @property
-    def key(self) -> tuple[DoubtCode, object]:
-        """The identity of the doubt. Doubts of one change with the same key are duplicates."""
+    def key(self) -> tuple[DoubtCode, str]:
+        """The identity of the doubt. Only its message says what exactly is not known."""
         return self.code, self.message
 
 
 Issue = Risk | Doubt
 Obstacle = tuple[RiskTopic, RiskOrigin]
 """A problem of an object that the change writes, before it is turned into a `Risk`."""
+
+
+def subject_of_origin(topic: RiskTopic, origin: RiskOrigin) -> RiskSubject:
+    """Return the subject of a risk that is a problem of the origin's own object."""
+    return RiskSubject.of(Aspect.WRITTEN_OBJECT, topic, origin.object, origin.about)
 
 
 def is_about_request(issue: Issue) -> bool:
@@ -401,7 +445,7 @@ def attribute_to_object(issue: Issue, name: ObjectName, facts: RiskFacts | None 
         origin = RiskOrigin(name, issue.message, rows=issue.rows, about="safety")
         return replace(issue, is_about_outcome=False).with_origin(issue.origin or origin)
     origin = RiskOrigin(name, issue.clause, issue.cause, issue.rows, facts=facts)
-    return issue.caused_by(RiskTopic.OTHER, replace(origin, about=issue.code))
+    return issue.caused_by(RiskTopic.OTHER, replace(origin, about=issue.code), says_same=True)
 
 
 def origin_of(issue: Issue) -> RiskOrigin:

@@ -9,6 +9,7 @@ they have recovered.
 """
 
 from collections.abc import Iterable, Iterator
+from enum import Enum, auto
 from typing import Final
 
 from kschedx.base.record import replace
@@ -40,6 +41,7 @@ from kschedx.replay.engine.causes.neighbours import (
     SkewTooLarge,
 )
 from kschedx.replay.engine.causes.optional import NO_DEVICES
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.evictions import eviction_rows, priority_rows
 from kschedx.rows.naming import Naming
 from kschedx.rows.row import Label, Row
@@ -61,13 +63,28 @@ _CAUSES_BEYOND_EVICTION: Final = (PodAffinityNotMet, SkewTooLarge, StorageExhaus
 """The causes about capacity or other pods that nobody expects an eviction to remove."""
 
 
+class _LackOfVictims(Enum):
+    """Why the scheduler's dry run finds no pods to evict."""
+
+    NOT_ENOUGH = auto()
+    DEVICES = auto()
+    NONE_LOWER = auto()
+
+
 def victim_rows(evidence: Evidence) -> tuple[Row, ...]:
     """Return rows on the pods that the pod's whole workload evicts in a simulation of waiting."""
-    outcome = evidence.waiting_outcome
-    if outcome is None or outcome.not_checked or not outcome.harm.most:
+    if (outcome := outcome_with_victims(evidence)) is None:
         return ()
     naming = Naming(evidence.cluster, evidence.pod.namespace)
     return *eviction_rows(outcome, naming, Label.PREEMPTION), *priority_rows(outcome, naming)
+
+
+def outcome_with_victims(evidence: Evidence) -> Outcome | None:
+    """Return the result of the simulation of waiting, if the pod's workload evicts pods in it."""
+    outcome = evidence.waiting_outcome
+    if outcome is None or outcome.not_checked or not outcome.harm.most:
+        return None
+    return outcome
 
 
 def preemption_rows(evidence: Evidence) -> Iterator[Row]:
@@ -162,6 +179,18 @@ def may_need_priority(evidence: Evidence) -> bool:
         return False
     priorities_are_known = PRIORITY not in evidence.snapshot.unknown_fields_in(Pod)
     return priorities_are_known and _lacks_room(evidence) and _is_blocked_by_pods(evidence)
+
+
+def knows_why_not_preempting(evidence: Evidence) -> bool:
+    """Return whether the replay shows why the pod evicts none of the pods that are in its way."""
+    if not evidence.replayed or evidence.placement is not None or evidence.preemption is None:
+        return False
+    return (
+        evidence.what_if.by_hand is not None
+        or bool(evidence.what_if.preempts_on)
+        or evidence.preemption.verdict is PreemptionVerdict.NOT_ELIGIBLE
+        or _lack_of_victims(evidence) is not None
+    )
 
 
 def lowest_priority_that_helps(evidence: Evidence) -> HelpfulPriority | None:
@@ -283,23 +312,44 @@ def why_not_tried(evidence: Evidence) -> str:
 
 def _why_no_victims(evidence: Evidence) -> str:
     """Return why evictions do not help on the nodes that the pod may use; empty if unknown."""
+    match _lack_of_victims(evidence):
+        case _LackOfVictims.NOT_ENOUGH:
+            return "evicting all pods of lower priority would not be enough on any node"
+        case _LackOfVictims.DEVICES:
+            return _KEEPS_DEVICES
+        case _LackOfVictims.NONE_LOWER:
+            nodes = _nodes_without_victims(evidence)
+            where = f"on {nodes[0]}" if len(nodes) == 1 else "there"
+            return f"no pod {where} has a lower priority"
+    return ""
+
+
+def _lack_of_victims(evidence: Evidence) -> _LackOfVictims | None:
+    """Return why the dry run finds no victims on the pod's nodes; None if that is not known."""
     preemption = evidence.attempt.preemption
     if preemption is None:
-        return ""
-    usable_nodes = set(evidence.funnel.remaining_nodes)
-    if not usable_nodes.isdisjoint(preemption.still_rejected):
-        return "evicting all pods of lower priority would not be enough on any node"
-    nodes = [node for node in preemption.no_victims if node in usable_nodes]
-    if not nodes:
+        return None
+    if not set(evidence.funnel.remaining_nodes).isdisjoint(preemption.still_rejected):
+        return _LackOfVictims.NOT_ENOUGH
+    if not _nodes_without_victims(evidence):
         is_full = evidence.situation is Situation.FULL_NOW
-        return _KEEPS_DEVICES if is_full and evidence.common_causes(NO_DEVICES.if_loaded) else ""
+        lacks_devices = is_full and evidence.common_causes(NO_DEVICES.if_loaded)
+        return _LackOfVictims.DEVICES if lacks_devices else None
     # If the input hides the priorities of pods, only the real scheduler's message can confirm that
     # none is lower.
     is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_fields_in(Pod)
     if is_assumed and "No preemption victims" not in evidence.agreement.recorded:
-        return ""
-    where = f"on {nodes[0]}" if len(nodes) == 1 else "there"
-    return f"no pod {where} has a lower priority"
+        return None
+    return _LackOfVictims.NONE_LOWER
+
+
+def _nodes_without_victims(evidence: Evidence) -> list[str]:
+    """Return the nodes that the pod may use, and that have no pod of lower priority."""
+    preemption = evidence.attempt.preemption
+    if preemption is None:
+        return []
+    usable_nodes = set(evidence.funnel.remaining_nodes)
+    return [node for node in preemption.no_victims if node in usable_nodes]
 
 
 def why_not_preempted(by_hand: ByHand, evidence: Evidence) -> str:

@@ -12,6 +12,7 @@ loss. Its `disruptions` are what has stopped its pods, such as an eviction.
 
 import sys
 from collections.abc import Iterable, Iterator, Sequence
+from enum import Enum
 from typing import Final
 
 from kschedx.base.record import Record, replace
@@ -27,6 +28,7 @@ from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, certainty_verb
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.job import CronJob
@@ -59,6 +61,14 @@ _INTENDED_DISRUPTIONS: Final = {Disruption.EVICTED, Disruption.DELETED, Disrupti
 """The ways in which the user stops a pod on purpose."""
 
 
+class _Downtime(Enum):
+    """How long an admission webhook is down, with the words for it."""
+
+    TEMPORARY = "until it is back"
+    MAYBE_FOR_GOOD = "until it is back, or for good if it refuses its own new pod"
+    FOR_GOOD = "from then on"
+
+
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the risks of each workload, and those of the control plane and of webhooks."""
     world = change.world
@@ -70,7 +80,14 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     if world.stopped_because:
         clause = "the control plane would stop, and replace no pod"
         # The weight puts this before the loss of any workload.
-        yield Risk(RiskCode.LOSS, None, clause, world.stopped_because, weight=(sys.maxsize,))
+        yield Risk(
+            RiskCode.LOSS,
+            None,
+            clause,
+            world.stopped_because,
+            weight=(sys.maxsize,),
+            subject=RiskSubject.of(Aspect.CONTROL_PLANE),
+        )
     yield from _webhook_risks(world)
     yield from _deletions_without_effect(change)
     for origin in change.preemptions:
@@ -122,25 +139,25 @@ def _webhook_risks(world: World) -> Iterator[Risk]:
     """Yield the harm to all other workloads if an admission webhook loses its last Ready pod."""
     down_for_good = sorted({served.webhook.name for served in world.webhooks.without_endpoint()})
     if down_for_good:
-        yield _webhook_outage(down_for_good, "from then on")
+        yield _webhook_outage(down_for_good, _Downtime.FOR_GOOD)
     interrupted = sorted(world.webhooks.interrupted.keys() - down_for_good)
     if not interrupted:
         return
     # `possibly_refused` says that a webhook's own new pod was created while the webhook was down.
     if world.webhooks.possibly_refused:
-        yield _webhook_outage(
-            interrupted, "until it is back, or for good if it refuses its own new pod"
-        )
+        yield _webhook_outage(interrupted, _Downtime.MAYBE_FOR_GOOD)
     else:
-        yield replace(_webhook_outage(interrupted, "until it is back"), is_unavoidable=True)
+        yield replace(_webhook_outage(interrupted, _Downtime.TEMPORARY), is_unavoidable=True)
 
 
-def _webhook_outage(names: list[str], duration: str) -> Risk:
+def _webhook_outage(names: list[str], duration: _Downtime) -> Risk:
     hooks = noun_and_names("admission webhook", names)
-    clause = f"new pods that need {hooks} would be refused {duration}"
+    clause = f"new pods that need {hooks} would be refused {duration.value}"
     # This concerns every workload. The weight puts it before the outage of the webhook's own
     # workload, whose weight begins with 0 or 1.
-    return Risk(RiskCode.OUTAGE, None, clause, "it loses its last Ready pod", weight=(2,))
+    cause = "it loses its last Ready pod"
+    subject = RiskSubject.of(Aspect.WEBHOOKS, *names, duration)
+    return Risk(RiskCode.OUTAGE, None, clause, cause, weight=(2,), subject=subject)
 
 
 def _deletions_without_effect(change: ChangeResult) -> Iterator[Risk]:

@@ -9,7 +9,6 @@ object that causes a loss, and says how.
 from collections.abc import Iterator, Sequence
 from typing import TypeVar
 
-from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_names, noun_and_names
 from kschedx.changes.deploy.manifests.sync import recreated_claims
 from kschedx.changes.detection import suspects
@@ -18,6 +17,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.unread_claims import lost_unread_claims
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import Workload
@@ -45,8 +45,10 @@ T = TypeVar("T", bound=Object)
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield risks for the claims and volumes with data that are deleted, or will be once unused."""
     if change.drain:
-        for row in lost_claim_rows(change.drain.end_state):
-            yield Risk(RiskCode.DATA_LOSS, None, row.text, part=DRAIN)
+        end_state = change.drain.end_state
+        subject = RiskSubject.of(Aspect.LOCAL_VOLUMES, *end_state.lost_claims)
+        for row in lost_claim_rows(end_state):
+            yield Risk(RiskCode.DATA_LOSS, None, row.text, part=DRAIN, subject=subject)
     world = change.world
     before = change.options.before or world.initial.snapshot
 
@@ -63,10 +65,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         before = before.with_objects(unread)
     if claims:
         names = noun_and_names("claim", [key_of(claim) for claim in claims])
-        risk = Risk(
-            RiskCode.DATA_LOSS, None, f"the {names} would be deleted", _data_fate(claims, before)
-        )
-        risk = replace(risk, others=tuple(map(ObjectName.of, claims)))
+        risk = _deletion_risk(claims, names, _data_fate(claims, before))
         # The same risk is yielded once for each object that causes a part of it.
         for origin in _causes_of_deletion(claims, before, change):
             yield risk.caused_by(RiskTopic.DELETED_CLAIM, origin)
@@ -74,8 +73,15 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     volumes = _deleted_objects(PersistentVolume, before, world.snapshot)
     if bound := [volume for volume in volumes if volume.spec.claim_ref]:
         names = noun_and_names("volume", [volume.name for volume in bound])
-        clause = f"the {names} would be deleted"
-        yield Risk(RiskCode.DATA_LOSS, None, clause, others=tuple(map(ObjectName.of, bound)))
+        yield _deletion_risk(bound, names)
+
+
+def _deletion_risk(deleted: Sequence[Object], names: str, cause: str = "") -> Risk:
+    """Return the risk that claims or volumes are deleted. `names` are the words for them."""
+    objects = tuple(map(ObjectName.of, deleted))
+    subject = RiskSubject.of(Aspect.DELETED_OBJECTS, *objects)
+    clause = f"the {names} would be deleted"
+    return Risk(RiskCode.DATA_LOSS, None, clause, cause, others=objects, subject=subject)
 
 
 def _has_data(claim: PersistentVolumeClaim, cluster: Snapshot) -> bool:

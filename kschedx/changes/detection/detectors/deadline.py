@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.cluster.clock import (
     CONTROLLER_SECONDS,
     format_age,
@@ -24,8 +25,14 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     # A node upgrade gives up on a drain after a time, and removes the node with its pods.
     if change.drain and change.drain.outcome is DrainOutcome.BY_FORCE:
         summary = change.drain_summary
+        undrained = [node.node for node in change.drain.run.nodes if not node.drained]
         yield Risk(
-            RiskCode.DEADLINE, None, summary.cause, is_certain=summary.is_certain, part=DRAIN
+            RiskCode.DEADLINE,
+            None,
+            summary.cause,
+            is_certain=summary.is_certain,
+            part=DRAIN,
+            subject=RiskSubject.of(Aspect.DRAIN, *undrained, summary.is_certain),
         )
 
     for rollout in change.rollouts:
@@ -44,7 +51,15 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             duration, timeout = map(format_duration, overrun)
             clause = f"{command.end.command.name} may time out after {timeout}"
             cause = f"it takes {duration} in the simulation"
-            yield Risk(RiskCode.DEADLINE, None, clause, cause, is_certain=False, line=command.line)
+            yield Risk(
+                RiskCode.DEADLINE,
+                None,
+                clause,
+                cause,
+                is_certain=False,
+                line=command.line,
+                subject=RiskSubject.of(Aspect.COMMAND, command.end.command.name, *overrun),
+            )
 
     # A write may set or lower the activeDeadlineSeconds of a running Job.
     for write in change.writes:

@@ -21,7 +21,7 @@ from kschedx.changes.detection.single_rollout import (
 )
 from kschedx.changes.detection.suspects import STRATEGY
 from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
-from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
+from kschedx.changes.scenarios.rollout.change import at_most_restarts
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin, SuspectField
@@ -104,11 +104,7 @@ def _is_affected(change: ChangeResult, target: Target, item: Rollable) -> bool:
     is_suspected = target.shown_name in change.options.suspected and change.before.assumed_nodes
     if strategy_of(item) != strategy_of(old) or is_suspected:
         return True
-    if (
-        old
-        and not change.options.reports_existing_problems
-        and differences(old, item) in ((), (RESTARTED,))
-    ):
+    if old and not change.options.reports_existing_problems and at_most_restarts(old, item):
         return False  # the change at most restarts the workload
     return target.change != SAME or _gets_other_additions(change, target)
 

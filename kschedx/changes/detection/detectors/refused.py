@@ -24,6 +24,7 @@ from kschedx.changes.verdicts.risk import (
     RiskTopic,
     certainty_verb,
 )
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.apiserver.write import Deleted, Refused, Write
@@ -47,7 +48,10 @@ def _refused_drain(change: ChangeResult) -> Iterator[Risk]:
     if blocked_pod.why in NEEDED_OPTION:
         is_certain = drain.outcome is DrainOutcome.STUCK
         clause = f"{drain.subject} {certainty_verb(is_certain=is_certain)} fail"
-        risk = Risk(RiskCode.REFUSED, None, clause, change.summaries[DRAIN].cause, is_certain)
+        nodes = drain.worst.maintenance.nodes
+        subject = RiskSubject.of(Aspect.DRAIN, *nodes, blocked_pod.why, is_certain)
+        cause = change.summaries[DRAIN].cause
+        risk = Risk(RiskCode.REFUSED, None, clause, cause, is_certain, subject=subject)
         yield replace(
             risk, outcome=ChangeOutcome.STUCK, line=change.line_of_stuck_drain, part=DRAIN
         )
@@ -78,7 +82,11 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
             if command.is_last_write:
                 rows = (*rows, *_still_changed_rows(accepted_writes))
             clause = f"{end.command.name} would fail"
-            risk = Risk(RiskCode.REFUSED, None, clause, error.message, rows=rows, line=line)
+            # The message is that of kubectl, Helm or the API server, and names what is refused.
+            subject = RiskSubject.of(Aspect.COMMAND, end.command.name, error.message)
+            risk = Risk(
+                RiskCode.REFUSED, None, clause, error.message, rows=rows, line=line, subject=subject
+            )
             writes = (
                 [error.write]
                 if isinstance(error, RefusedWriteError)
@@ -91,7 +99,8 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
         if (clause := command.interruption_clause) and not end.request.never_ends:
             why = end.request.interruption
             is_certain = not end.request.is_interruption_uncertain
-            yield Risk(RiskCode.REFUSED, None, clause, why, is_certain, line=line)
+            subject = RiskSubject.of(Aspect.INTERRUPTION, end.command.name, line, is_certain)
+            yield Risk(RiskCode.REFUSED, None, clause, why, is_certain, line=line, subject=subject)
 
 
 def risk_of_refusal(topic: RiskTopic, origin: RiskOrigin) -> Risk:

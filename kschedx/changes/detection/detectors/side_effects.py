@@ -11,6 +11,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.diagnosis.remark import ignored_fields_sentence
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -24,14 +25,16 @@ from kschedx.replay.apiserver.write import Write
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the side effects of the drain, the rollouts, the commands and the written workloads."""
     if change.drain:
-        for clause in change.drain.summarizer(change.effects).side_effects():
-            yield Risk(RiskCode.SIDE_EFFECT, None, clause, part=DRAIN)
+        for subject, clause in change.drain.summarizer(change.effects).side_effects():
+            yield Risk(RiskCode.SIDE_EFFECT, None, clause, part=DRAIN, subject=subject)
     yield from _rollout_side_effects(change)
     for command in change.commands:
         for write in command.end.writes:
             workload = write.name if isinstance(write.after.typed, PodOwner) else None
-            for clause in _mistakes_in(write, is_patch=command.is_patch):
-                yield Risk(RiskCode.SIDE_EFFECT, workload, clause, line=command.line)
+            for subject, clause in _mistakes_in(write, is_patch=command.is_patch):
+                yield Risk(
+                    RiskCode.SIDE_EFFECT, workload, clause, line=command.line, subject=subject
+                )
     yield from _tiny_memory_risks(change)
     if (
         change.options.reports_existing_problems
@@ -47,19 +50,24 @@ def _rollout_side_effects(change: ChangeResult) -> Iterator[Risk]:
         # A DaemonSet with a misspelt nodeSelector completes its rollout, but on no node.
         if rollout.why_without_pods:
             clause = f"{rollout.name} gets no pod"
-            yield Risk(RiskCode.SIDE_EFFECT, rollout.name, clause, part=owner)
+            subject = RiskSubject.of(Aspect.NO_PODS)
+            yield Risk(RiskCode.SIDE_EFFECT, rollout.name, clause, part=owner, subject=subject)
         if warning := rollout.worst.controller.warning:
-            yield Risk(RiskCode.SIDE_EFFECT, rollout.name, warning, part=owner)
+            subject = RiskSubject.of(Aspect.CONTROLLER_WARNING)
+            yield Risk(RiskCode.SIDE_EFFECT, rollout.name, warning, part=owner, subject=subject)
 
 
-def _mistakes_in(write: Write, *, is_patch: bool) -> Iterator[str]:
-    """Yield a clause for each probable mistake in a write that the API server accepts."""
+def _mistakes_in(write: Write, *, is_patch: bool) -> Iterator[tuple[RiskSubject, str]]:
+    """Yield each probable mistake in a write that the API server accepts, with a clause on it."""
     # For example, a JSON merge patch replaces the whole list of containers.
     if is_patch and _has_requests(write.before.typed) and not _has_requests(write.after.typed):
-        yield f"the patch would remove all resource requests of {write.name}"
+        subject = RiskSubject.of(Aspect.REMOVED_REQUESTS, write.name)
+        yield subject, f"the patch would remove all resource requests of {write.name}"
     if ignored := write.validation.ignored:
-        fields = noun_and_names("unknown field", [unknown.field for unknown in ignored])
-        yield f"the API server would ignore the {fields} of {write.name}"
+        paths = [unknown.field for unknown in ignored]
+        subject = RiskSubject.of(Aspect.IGNORED_FIELDS, write.name, *paths)
+        fields = noun_and_names("unknown field", paths)
+        yield subject, f"the API server would ignore the {fields} of {write.name}"
 
 
 def _has_requests(item: Object | None) -> bool:

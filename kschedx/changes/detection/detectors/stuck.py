@@ -27,6 +27,7 @@ from kschedx.changes.verdicts.risk import (
     RiskTopic,
     certainty_verb,
 )
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -133,7 +134,8 @@ def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
     stuck_drains = [command for command in change.commands if command.end.is_stuck_drain]
     for command in stuck_drains[1:]:  # `_stuck_drain` reports the first one, with its cause
         clause = f"{command.end.command.name} would get stuck too"
-        yield Risk(RiskCode.STUCK, None, clause, line=command.line)
+        subject = RiskSubject.of(Aspect.COMMAND, command.end.command.name)
+        yield Risk(RiskCode.STUCK, None, clause, line=command.line, subject=subject)
     for command in change.commands:
         request = command.end.request
         line = command.line
@@ -142,13 +144,27 @@ def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
             verb = certainty_verb(is_certain=is_certain)
             clause = f"{command.end.command.name} {verb} get stuck"
             workload, why = wait
+            awaited = command.end.awaited_in_vain
+            assert awaited is not None
+            subject = RiskSubject.of(Aspect.ENDLESS_WAIT, ObjectName.of(awaited), is_certain)
             yield Risk(
-                RiskCode.STUCK, workload, clause, why.reason, is_certain, rows=why.rows, line=line
+                RiskCode.STUCK,
+                workload,
+                clause,
+                why.reason,
+                is_certain,
+                rows=why.rows,
+                line=line,
+                subject=subject,
             )
         # A read-only command such as `kubectl get --watch` keeps later commands from running.
         if request.never_ends and (clause := command.interruption_clause):
             is_certain = not request.is_interruption_uncertain
-            yield Risk(RiskCode.STUCK, None, clause, request.interruption, is_certain, line=line)
+            subject = RiskSubject.of(
+                Aspect.INTERRUPTION, command.end.command.name, line, is_certain
+            )
+            cause = request.interruption
+            yield Risk(RiskCode.STUCK, None, clause, cause, is_certain, line=line, subject=subject)
 
 
 def risk_of_later_obstacle(topic: RiskTopic, origin: RiskOrigin) -> Risk:

@@ -20,6 +20,7 @@ from kschedx.changes.detection.facts import SelectsOldRevision, ServiceLeftBehin
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.json_patch import escape_key
 from kschedx.model.api.pod import Pod
@@ -434,7 +435,8 @@ def _service_risk(origin: RiskOrigin, workload: ObjectName, change: ChangeResult
     else:
         origin = replace(origin, object=workload, about=str(service))
     risk = Risk.of(RiskCode.NO_ENDPOINTS, RiskTopic.NO_ENDPOINTS, origin)
-    return replace(risk, workload=None, others=(service,))
+    subject = RiskSubject.of(Aspect.SERVICE, service)
+    return replace(risk, workload=None, others=(service,), subject=subject)
 
 
 def _service_doubt(service: Service, what: str, why: str = "", *fields: SuspectField) -> Doubt:

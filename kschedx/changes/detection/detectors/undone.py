@@ -16,6 +16,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, certainty_verb
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.input.files.other_resources import ReplicaRange
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
@@ -25,7 +26,6 @@ from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.managed_by import managed_by
 from kschedx.model.cluster.workloads.operators import operator_of
 from kschedx.model.cluster.workloads.scalers import scaler_of
-from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot.admission.field_owners import field_owners
 from kschedx.model.snapshot.admission.field_sets import covers_path, fields_of
 from kschedx.model.snapshot.allow_list import apply_allow_list
@@ -86,7 +86,9 @@ def _undone_scaling(name: ObjectName, old: int, new: int, limits: ReplicaRange) 
         f"{limits.scaler} {certainty_verb(is_certain=is_certain)} "
         f"undo the scaling of {name} to {new}"
     )
-    yield Risk(RiskCode.UNDONE, name, clause, f"it keeps {low} to {high} replicas", is_certain)
+    cause = f"it keeps {low} to {high} replicas"
+    subject = RiskSubject.of(Aspect.AUTOSCALER, new, low, high)
+    yield Risk(RiskCode.UNDONE, name, clause, cause, is_certain, subject=subject)
 
 
 def _dropped_replicas(target: Target, scaling: Scaling) -> Iterator[Risk]:
@@ -102,9 +104,9 @@ def _dropped_replicas(target: Target, scaling: Scaling) -> Iterator[Risk]:
         facts=scaling.reset,
         suspects=suspects.fields_at("spec.replicas"),
     )
-    risk = Risk(RiskCode.UNDONE, target.shown_name, clause).caused_by(
-        RiskTopic.RESET_REPLICAS, origin
-    )
+    subject = RiskSubject.of(Aspect.RESET_REPLICAS, scaling.now, scaling.applied)
+    risk = Risk(RiskCode.UNDONE, target.shown_name, clause, subject=subject)
+    risk = risk.caused_by(RiskTopic.RESET_REPLICAS, origin, says_same=not forced)
     # Taking more than half of a workload's pods is a risk of its own.
     if isinstance(target.before, Workload) and 2 * scaling.applied < target.before.replicas:
         yield replace(risk, code=RiskCode.REMOVED)
@@ -137,18 +139,15 @@ def _undone_write(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iter
         if manager.keeps_other_fields:
             undoes = _changes_applied_field(write, old, snapshot)
         if undoes is not False:
-            # `on_patch` is a text. It is a rule's `unknown` if the tool may or may not undo
-            # patches.
-            is_policy_unknown = any(
-                manager.on_patch == rule.unknown for rule in DRIFT_RULES.values()
-            )
-            is_certain = bool(undoes) and not is_policy_unknown
+            is_certain = bool(undoes) and not manager.is_policy_unknown
             clause = f"{manager.name} {certainty_verb(is_certain=is_certain)} undo {what}"
-            yield Risk(RiskCode.UNDONE, workload, clause, is_certain=is_certain)
+            subject = RiskSubject.of(Aspect.DEPLOY_TOOL, write.name, new is None, is_certain)
+            yield Risk(RiskCode.UNDONE, workload, clause, is_certain=is_certain, subject=subject)
 
     if custom_owner and (new is None or _spec(old) != _spec(new)):
         clause = f"the operator of {custom_owner} may undo {what}"
-        yield Risk(RiskCode.UNDONE, workload, clause, is_certain=False)
+        subject = RiskSubject.of(Aspect.OPERATOR, write.name, new is None)
+        yield Risk(RiskCode.UNDONE, workload, clause, is_certain=False, subject=subject)
 
 
 def _spec(item: Object) -> object:

@@ -26,6 +26,7 @@ from kschedx.changes.detection.single_rollout import (
     suspected_fields,
 )
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+from kschedx.changes.scenarios.rollout.change import Action
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.changes.verdicts.origin import ABOUT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import (
@@ -103,7 +104,7 @@ class WrittenRollout(Record):
             yield from self._other_issues()
 
     def _deadlock_risks(self) -> Iterator[Risk]:
-        """Return all risks of a stuck rollout. Their origin is the deadlock or a failed start."""
+        """Yield all risks of a stuck rollout. Their origin is the deadlock or a failed start."""
         target = self.target
         result = self.result
         rows = [*rollout_rows(result), *_detail_rows(result.described_rollout)]
@@ -128,12 +129,21 @@ class WrittenRollout(Record):
             excess = run.wanted - run.capacity_if_too_small
             origin = replace(origin, suspects=suspects.replica_fields(run.wanted), amount=excess)
         obstacle = run.world.cannot_start.get(run.stuck_pod.uid) if run.stuck_pod else None
+        # The origin speaks of a plain rollout of the manifest's object, in the cluster as it is.
+        describes_deadlock = (
+            self.analysis.action is Action.ROLLOUT
+            and self.analysis.name == target.shown_name
+            and self.analysis.new_pod is None
+        )
         # If the pod's own spec or a missing object keeps it from starting, report that instead.
         if obstacle and obstacle.need in (None, NeedKind.OBJECT):
             failed_start = describe_start_obstacle(target.shown_name, obstacle)
             topic = start_topic(obstacle)
             origin = replace(failed_start, outlook=origin.outlook, effects=origin.effects)
-        return (risk.caused_by(topic, origin) for risk in result.assessment.risks)
+            describes_deadlock = False
+        for risk in result.assessment.risks:
+            is_deadlock = risk.code is RiskCode.STUCK and risk.part == run.owner
+            yield risk.caused_by(topic, origin, says_same=describes_deadlock and is_deadlock)
 
     def _other_issues(self) -> Iterator[Issue]:
         """Yield the issues of a rollout that neither gets stuck nor preempts, such as an outage."""

@@ -14,7 +14,15 @@ from kschedx.changes.deploy.manifests.phases import phase_of_stage
 from kschedx.changes.deploy.operated.resource_change import PlannedStage, ResourceChange
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
-from kschedx.changes.verdicts.risk import Doubt, Issue, RiskTopic, origin_of, with_origin_fields
+from kschedx.changes.verdicts.risk import (
+    Doubt,
+    Issue,
+    Risk,
+    RiskTopic,
+    origin_of,
+    subject_of_origin,
+    with_origin_fields,
+)
 from kschedx.rows.row import Label, Row
 
 _STOPPING_TOPICS: Final = {
@@ -77,7 +85,10 @@ def _issues_of_stage(analysis: NewPodAnalysis, planned: PlannedStage) -> Iterato
                 headline = f"{subject} would not get a node"
             else:
                 headline = f"in {stage.name}, {origin.headline}"
-            yield issue.with_origin(replace(origin, headline=headline, cause=()))
+            reworded = issue.with_origin(replace(origin, headline=headline, cause=()))
+            if isinstance(reworded, Risk):  # another stage can have the same risk
+                reworded = replace(reworded, subject=subject_of_origin(issue.topic, origin))
+            yield reworded
         else:
             yield issue
 

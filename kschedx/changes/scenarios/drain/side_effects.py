@@ -18,6 +18,7 @@ from kschedx.changes.scenarios.drain.maintenance import (
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.scenarios.summary import already_failing_rows, assumption_row
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.cluster.scheduling.placement import ZONE, is_tolerated
 from kschedx.model.cluster.workloads.ownership import KRUISE_DAEMON_SET, is_one_per_node
@@ -27,18 +28,21 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.rows.row import Label, Row
 
 
-def rows_on_remaining_pods(simulated: SimulatedMaintenance) -> Iterator[Row]:
-    """Yield a Harm row for pods that return to a drained node, and one for pods that stay."""
+def remaining_pods(simulated: SimulatedMaintenance) -> Iterator[tuple[RiskSubject, str]]:
+    """Yield the pods that return to a drained node, and those that stay, each with a clause."""
     world = simulated.world
     if returning := _returning_pods(simulated):
         verb = inflect(
             len(returning), "tolerates the cordon and lands", "tolerate the cordon and land"
         )
-        yield Row(Label.HARM, f"{name_pods(returning, world)} {verb} on a cordoned node")
+        workloads = (world.store.workload_of(live) for live in returning)
+        subject = RiskSubject.of(Aspect.RETURNING_PODS, *workloads)
+        yield subject, f"{name_pods(returning, world)} {verb} on a cordoned node"
     # With --skip-wait-for-delete-timeout, kubectl does not wait until these pods are gone.
     abandoned = [live for node in simulated.drained for live in node.abandoned]
     if abandoned:
-        yield Row(Label.HARM, f"{name_pods(abandoned, world)} may still run after the drain")
+        subject = RiskSubject.of(Aspect.ABANDONED_PODS, *(live.key for live in abandoned))
+        yield subject, f"{name_pods(abandoned, world)} may still run after the drain"
 
 
 def _returning_pods(simulated: SimulatedMaintenance) -> list[LivePod]:

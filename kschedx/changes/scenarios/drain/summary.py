@@ -24,6 +24,7 @@ from kschedx.changes.scenarios.drain.variants import Blockers
 from kschedx.changes.scenarios.drain.webhooks import name_webhooks_and_pods
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.summary import ENDLESS_SUMMARY, preemption_rows, undecided_summary
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
 from kschedx.replay.simulate.effect import BARE_POD, Effect, effects_worse_than
@@ -268,8 +269,8 @@ class DrainSummarizer(Record, dict=True):
 
     # Harm
 
-    def side_effects(self) -> Iterator[str]:
-        """Yield clauses on harm of the drain that is not reported as a loss of Ready pods."""
+    def side_effects(self) -> Iterator[tuple[RiskSubject, str]]:
+        """Yield each harm of the drain that is not a loss of Ready pods, with a clause on it."""
         # `run` ends with a stuck drain, while `effects` include the rest of a script. There, an
         # uncordon may give the pod a node again.
         unplaced = {effect.owner for effect in self.run.end_state.effects if effect.unplaced}
@@ -281,7 +282,8 @@ class DrainSummarizer(Record, dict=True):
         with_pending_pods = (w.workload for w in self.run.workloads if w.pending)
         unreported = [name for name in with_pending_pods if name not in reported_or_placed]
         if names := join_few_names(unreported):
-            yield f"an evicted pod of {names} stays Pending"
+            subject = RiskSubject.of(Aspect.PENDING_PODS, *unreported)
+            yield subject, f"an evicted pod of {names} stays Pending"
 
         # A storage pod that is tied to its node is expected to wait until the node is back.
         waiting_count = sum(
@@ -289,10 +291,14 @@ class DrainSummarizer(Record, dict=True):
         )
         if waiting_count:
             pods = format_count(waiting_count, "pod")
-            storage_clusters = join_few_names(sorted(set(self._routine_effects.values())))
+            clusters = sorted(set(self._routine_effects.values()))
+            storage_clusters = join_few_names(clusters)
             nodes = inflect(len(self.simulated.maintenance.nodes), "the node", "the nodes")
-            yield f"{pods} of {storage_clusters} would wait for {nodes} to return, which is routine"
-        yield from (row.text for row in side_effects.rows_on_remaining_pods(self.simulated))
+            yield (
+                RiskSubject.of(Aspect.STORAGE_PODS, waiting_count, *clusters),
+                f"{pods} of {storage_clusters} would wait for {nodes} to return, which is routine",
+            )
+        yield from side_effects.remaining_pods(self.simulated)
 
     @cached_property
     def _routine_effects(self) -> dict[Effect, str]:

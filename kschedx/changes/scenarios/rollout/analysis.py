@@ -18,9 +18,9 @@ from kschedx.changes.scenarios.rollout.assumptions import (
 )
 from kschedx.changes.scenarios.rollout.blame import with_tested_blame
 from kschedx.changes.scenarios.rollout.change import (
-    RESTARTED,
-    ROLLBACK,
+    Action,
     action_of,
+    at_most_restarts,
     differences,
     is_under_way,
 )
@@ -168,7 +168,7 @@ class RolloutAnalysis(Record, dict=True):
     def changes_workload(self) -> bool:
         """Whether the rollout creates or changes the workload, and does not just restart it."""
         stored = as_rollable(self.worst.world.initial.store.workloads.get(self.worst.owner))
-        return stored is None or differences(stored, self.worst.item) not in ((), (RESTARTED,))
+        return stored is None or not at_most_restarts(stored, self.worst.item)
 
     def belongs_to_workload(self, owner: Owner | None) -> bool:
         """Return whether `owner` is the workload that rolls out, or one of its ReplicaSets."""
@@ -289,25 +289,29 @@ class RolloutAnalysis(Record, dict=True):
         """Whether the rollout has begun in the cluster already."""
         if self.stored is None:
             return False
-        changes = differences(self.stored, self.worst.item)
-        if changes and changes != (RESTARTED,):
+        if not at_most_restarts(self.stored, self.worst.item):
             return False  # a changed workload starts a new rollout
         return is_under_way(self.stored, self.worst.rollout.snapshot)
+
+    @cached_property
+    def action(self) -> Action:
+        """What the change does to the workload."""
+        if action := action_of(self.stored, self.worst.item):
+            return action
+        return Action.CONTINUATION if self.is_under_way else Action.ROLLOUT
 
     @property
     def subject(self) -> str:
         """The change in words, such as "a restart of Deployment shop/web"."""
-        action = action_of(self.stored, self.worst.item) if self.stored else "creating"
-        action_if_unchanged = "the running rollout of" if self.is_under_way else "the rollout of"
-        return f"{action or action_if_unchanged} {self.worst.owner}"
+        return f"{self.action.value} {self.worst.owner}"
 
     @property
     def is_rollback(self) -> bool:
-        return self.stored is not None and action_of(self.stored, self.worst.item) == ROLLBACK
+        return self.action is Action.ROLLBACK
 
     @property
     def only_scales(self) -> bool:
-        return self.stored is not None and action_of(self.stored, self.worst.item) == "scaling"
+        return self.action is Action.SCALING
 
     @cached_property
     def admitted_pod(self) -> Pod:

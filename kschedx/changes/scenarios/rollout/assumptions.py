@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names, join_names
-from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
+from kschedx.changes.scenarios.rollout.change import restarts
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.diagnosis.evidence import evidence_without_autoscaler
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
@@ -181,7 +181,7 @@ def assumption_on_grace_period(simulated: SimulatedRollout) -> Iterator[str]:
 
 def _assumptions_on_change(before: Rollable, after: Rollable) -> Iterator[str]:
     """Yield how a restart, or a new template during an unfinished update, is simulated."""
-    if not before.restart_is_rollout and RESTARTED in differences(before, after):
+    if not before.restart_is_rollout and restarts(before, after):
         yield "a new pod template with the same requests is rolled out"
     if before.update_state and before.templates != after.templates:
         yield f"the new template replaces the update that {before.update_state}"

@@ -8,6 +8,7 @@ rollout is then simulated. `differences` gives phrases such as "replicas 3 -> 5"
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from enum import Enum
 from typing import Final
 
 from kschedx.base.errors import UsageError
@@ -30,12 +31,19 @@ from kschedx.model.snapshot.admission.unread_fields import without_added_annotat
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot
 
-RESTARTED: Final = "restarted with the same template"
-"""The phrase that `differences` returns for a restart, as with `kubectl rollout restart`."""
-ROLLBACK: Final = "the rollback of"
-"""The words that `action_of` returns if a workload gets the template of an earlier revision."""
 _UNFINISHED_REASONS: Final = ("ReplicaSetUpdated", "ProgressDeadlineExceeded")
 """The reasons of the condition Progressing while a Deployment has not finished its rollout."""
+
+
+class Action(Enum):
+    """What a new version does to a workload. The value precedes the workload's name in a clause."""
+
+    CREATION = "creating"
+    RESTART = "a restart of"
+    SCALING = "scaling"
+    ROLLBACK = "the rollback of"
+    ROLLOUT = "the rollout of"
+    CONTINUATION = "the running rollout of"
 
 
 def rollables(snapshot: Snapshot, namespace: str | None = None) -> list[Rollable]:
@@ -176,17 +184,36 @@ def with_replicas(item: Rollable, replicas: int) -> Rollable:
     return item.with_replicas(replicas)
 
 
-def action_of(old: Rollable, new: Rollable) -> str:
-    """Return words such as "a restart of" or "scaling", to precede the workload's name.
+def action_of(old: Rollable | None, new: Rollable) -> Action | None:
+    """Return what the version `new` does to the workload; None if it changes nothing."""
+    if old is None:
+        return Action.CREATION
+    if _changed_template(old, new) is None:
+        return Action.SCALING if old.replicas != new.replicas else None
+    if only_restarts(old, new) and new.restart_is_rollout:
+        return Action.RESTART
+    return Action.ROLLBACK if restored_revision(new) else Action.ROLLOUT
 
-    Return "" if nothing changes.
-    """
-    changes = differences(old, new)
-    if changes == (RESTARTED,) and new.restart_is_rollout:
-        return "a restart of"
-    if changes != (RESTARTED,) and _changed_template(old, new) is None:
-        return "scaling" if changes else ""
-    return ROLLBACK if restored_revision(new) else "the rollout of"
+
+def restarts(old: Rollable, new: Rollable) -> bool:
+    """Return whether `new` restarts the pods, as `kubectl rollout restart` does."""
+    templates = _changed_template(old, new)
+    return templates is not None and _adds_restart(*templates)
+
+
+def only_restarts(old: Rollable, new: Rollable) -> bool:
+    """Return whether `new` restarts the pods, and has none of the other `differences`."""
+    return restarts(old, new) and len(differences(old, new)) == 1
+
+
+def at_most_restarts(old: Rollable, new: Rollable) -> bool:
+    """Return whether `new` changes nothing, or only restarts the pods."""
+    return only_restarts(old, new) or not differences(old, new)
+
+
+def _adds_restart(old: PodTemplate, new: PodTemplate) -> bool:
+    was_restarted = old.metadata.annotations.get(RESTART_ANNOTATION)
+    return bool(new.metadata.annotations.get(RESTART_ANNOTATION)) and not was_restarted
 
 
 def differences(old: Rollable, new: Rollable) -> tuple[str, ...]:
@@ -248,11 +275,10 @@ def _container_differences(old: Container, new: Container, *, omit_name: bool) -
 
 def _template_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
     """Yield at most one phrase on a restart, or on changes other than images and requests."""
-    old_annotations = old.metadata.annotations
     new_annotations = new.metadata.annotations
     spec_with_old_containers = replace(new.spec, containers=old.spec.containers)
-    if new_annotations.get(RESTART_ANNOTATION) and not old_annotations.get(RESTART_ANNOTATION):
-        yield RESTARTED
+    if _adds_restart(old, new):
+        yield "restarted with the same template"
     elif field_names := new_annotations.get(CHANGED_FIELDS_ANNOTATION):
         # kschedx drops fields that scheduling ignores, such as `env`, and only notes their names.
         yield f"{field_names} changed"

@@ -2,7 +2,7 @@
 
 from kschedx.base.record import replace
 from kschedx.base.words import as_sentence
-from kschedx.changes.scenarios.rollout.change import RESTARTED, differences, is_under_way
+from kschedx.changes.scenarios.rollout.change import is_under_way, only_restarts
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import Undo
 from kschedx.model.api.workloads.rollable import Rollable
@@ -52,7 +52,7 @@ def simulate_undo(run: SimulatedRollout, old: Rollable) -> Undo | None:
     versions = (*rollout.versions, replace(restored, metadata=metadata))
     rolled_back = replace(rollout, versions=versions).simulate(run.choices.repeat())
 
-    is_restart = not target and differences(old, latest) == (RESTARTED,)
+    is_restart = not target and only_restarts(old, latest)
     action = "undoing the restart" if is_restart else "restoring the old template"
     if rolled_back.succeeds:
         return Undo(helps=True, message=f"{action} lets it complete again", target=target)

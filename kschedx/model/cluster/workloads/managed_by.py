@@ -51,6 +51,8 @@ class ManagedBy(Record):
     """Whether people deploy the object with the helm command."""
     keeps_other_fields: bool = False
     """Whether the tool reverts only the fields that its manifest sets."""
+    is_policy_unknown: bool = False
+    """Whether the input does not show if the tool is set to revert patches."""
 
 
 _ADD_ON: Final = ManagedBy(
@@ -113,6 +115,7 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
         on_patch,
         reverts=undoes_patches is not False,  # if it is unknown, the patch may be reverted
         keeps_other_fields=keeps_other_fields,
+        is_policy_unknown=undoes_patches is None,
     )
 
 

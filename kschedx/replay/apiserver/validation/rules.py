@@ -35,6 +35,8 @@ class RuleViolation(Record):
     """The path at which the value probably belongs; `segments` if only quotes are wrong."""
     is_superfluous: bool = False
     """Whether the object means the same without the value."""
+    lacks_value: bool = False
+    """Whether the rule asks for a value, and the field is empty or missing."""
 
 
 class ValidationRule(Record, kw_only=True):
@@ -136,7 +138,9 @@ class TextRule(ValidationRule):
         for segments, text in values_at(value, self.path):
             is_stated = isinstance(text, str) and (text or isinstance(segments[-1], int))
             if text == "" and not self.may_be_empty:
-                yield RuleViolation(segments, "must not be empty", is_superfluous=True)
+                yield RuleViolation(
+                    segments, "must not be empty", is_superfluous=True, lacks_value=True
+                )
             elif is_stated and not self.format.accepts(text):
                 yield RuleViolation(
                     segments, f"must be {self.format.description}{self._condition}", text
@@ -230,7 +234,10 @@ class Required(ValidationRule):
         for segments, field_value in values_at(value, self.path):
             if not is_set(field_value):
                 yield RuleViolation(
-                    segments, f"is required{self._condition}", is_absence=field_value is None
+                    segments,
+                    f"is required{self._condition}",
+                    is_absence=field_value is None,
+                    lacks_value=True,
                 )
 
 
