@@ -1,7 +1,8 @@
 """`Record`, the base class of kschedx's own immutable data classes.
 
 This module also exports the helpers that go with it. `astuple`, `field` and `replace` work like
-their namesakes in `dataclasses`, and `cached_property` like the one in `functools`.
+their namesakes in `dataclasses`, and `cached_property` like the one in `functools`. `asdict`
+returns the fields of a record by name, without converting their values.
 """
 
 import functools
@@ -10,6 +11,7 @@ from typing import TYPE_CHECKING, dataclass_transform
 
 import msgspec
 from msgspec import field as field
+from msgspec.structs import asdict as asdict
 from msgspec.structs import astuple as astuple
 from msgspec.structs import replace as replace
 

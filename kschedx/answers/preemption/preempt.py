@@ -9,6 +9,7 @@ higher ones are tried, and the lowest that helps is offered as a fix.
 """
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Final
 
 from kschedx.advice.edits.edit import FixScope
@@ -23,20 +24,20 @@ from kschedx.answers.pending.explaining import explain
 from kschedx.answers.pending.replay import AllReplays
 from kschedx.answers.pending.why import WhyQuestion, kueue_admissions_of, why
 from kschedx.answers.preemption.preempt_rows import (
-    with_preempt_rows,
-    with_rows_of_priority_fix,
-    with_victims,
+    describe_victims,
+    explanatory_rows,
+    rows_repeating_table,
 )
 from kschedx.answers.preemption.priority_trials import PriorityTrials
-from kschedx.answers.preemption.recorded_victims import report_without_pending_pod
+from kschedx.answers.preemption.recorded_victims import recorded_victim_rows, recorded_victims_of
+from kschedx.answers.preemption.results import PreemptionResult, try_preemption
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup
 from kschedx.answers.question.targets import find_pod_named, find_workload_without_pending_pod
 from kschedx.base.errors import KschedxError, UsageError
-from kschedx.base.record import Record, replace
+from kschedx.base.record import Record, asdict, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import join_all, join_few_names
-from kschedx.diagnosis.diagnoses.scheduler.fits import may_lack_blocking_pods
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.higher_priority import (
     MAX_USER_PRIORITY,
@@ -44,23 +45,20 @@ from kschedx.diagnosis.forecasts.higher_priority import (
     priority_of_value,
 )
 from kschedx.diagnosis.investigation import Investigation, investigate
-from kschedx.diagnosis.replay import nomination_of
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.scheduling.accounting import resize_may_evict
-from kschedx.model.cluster.wording.references import PodReference
+from kschedx.model.cluster.wording.references import ObjectName, PodReference
 from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.preempt import PreemptReport
-from kschedx.output.reports.preempt_dry_run import dry_run_report
+from kschedx.output.reports.preempt_dry_run import PreemptionDryRun
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.replay.engine.attempt import Attempt
-from kschedx.replay.engine.causes.room import InsufficientResource
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.rows.row import Label, Row, in_label_order
 
@@ -126,53 +124,19 @@ def _preempt_for_first_pod(
     waiting.sort(key=lambda pod: (-pod.priority, pod.metadata.creation_timestamp or "", pod.key))
     _, *others = dict.fromkeys(top_workload(pod, snapshot) for pod in waiting)
     question = replace(question, target=f"pod/{waiting[0].key}", on_settled=ignore_unfinished)
-    report = _preempt_for_target(snapshot, question, setup)
-    if not others:
-        return report
-    names = join_few_names([str(workload) for workload in others])
-    note = Row(Label.NOTE, f"pods of {names} wait too. Name a workload to ask about it")
-    return replace(report, rows=in_label_order((*report.rows, note)))
-
-
-def _preempt_for_running_workload(
-    workload: Workload, snapshot: Snapshot, question: PreemptQuestion, setup: Setup
-) -> PreemptReport:
-    """Return whom the workload has preempted, and whom it would in a rollout of another class."""
-    report = report_without_pending_pod(workload, snapshot, setup)
-    pods = pods_of(snapshot, workload)
-    pod = next((pod for pod in pods if not pod.terminal), pods[0])
-    if (assumed := _assumed_priority(question, pod, snapshot)) is None:
-        return report
-    if assumed.class_name == pod.spec.priority_class_name:
-        note = Row(Label.NOTE, f"it has {assumed.class_words} already")
-        return replace(report, rows=(*report.rows, note))
-    report = replace(
-        report,
-        pod=replace(report.pod, priority=assumed.priority),
-        priority_class=assumed.priority_class,
-        is_class_assumed=True,
-        budgets_read=snapshot.read(PodDisruptionBudget),
-        rows=tuple(row for row in report.rows if row.label is Label.REPORTED),
-    )
-    replay = AllReplays(snapshot, setup).of(pod)
-    if replay.outcomes is None or not isinstance(workload, Rollable):
-        return report
-    outcome = replay.outcomes.simulate((assumed,), pod)
-    left_short = workloads_left_short(outcome.effects, Problem(cluster=replay.cluster))
-    report = replace(
-        report,
-        outcome=outcome,
-        left_short=tuple(effect for effect in left_short if effect.workload != outcome.workload),
-        rows=(*report.rows, *setup.doubt_rows(snapshot)),
-    )
-    return with_victims(report, FixScope(replay.cluster, pod.namespace, pod))
+    notes = []
+    if others:
+        names = join_few_names([str(workload) for workload in others])
+        notes.append(Row(Label.NOTE, f"pods of {names} wait too. Name a workload to ask about it"))
+    return _preempt_for_target(snapshot, question, setup, notes)
 
 
 def _preempt_for_target(
-    snapshot: Snapshot, question: PreemptQuestion, setup: Setup
+    snapshot: Snapshot, question: PreemptQuestion, setup: Setup, notes: Sequence[Row] = ()
 ) -> PreemptReport:
+    """Return the report on the question's target. `notes` are further rows for a Pending pod."""
     if not question.assumes_priority and (
-        kueue_report := _preempt_in_kueue(snapshot, question, setup)
+        kueue_report := _preempt_in_kueue(snapshot, question, setup, notes)
     ):
         return kueue_report
     if workload := find_workload_without_pending_pod(snapshot, question.target, question.namespace):
@@ -183,50 +147,133 @@ def _preempt_for_target(
         from kschedx.answers.question.live_use import with_metrics_near
 
         snapshot, setup = with_metrics_near([pod], snapshot, setup)
-
-    # Try the pod with its own priority, or with the one that the user has given.
     trials = PriorityTrials(pod, AllReplays(snapshot, setup).of(pod), setup)
-    assumed = _assumed_priority(question, pod, snapshot)
-    attempt = trials.attempt(assumed)
-    report = _report_at_priority(assumed, attempt, trials)
-    report, offered_priority = _with_priority_to_offer(report, assumed, attempt, trials)
+    return _preempt_for_pod(trials, question, (*setup.doubt_rows(snapshot), *notes))
 
-    # Add what `why` says about the pod. An attempt has `winners` if the pod fits without evictions.
-    fits_already = attempt.winners and assumed is None and report.solved
+
+def _preempt_for_running_workload(
+    workload: Workload, snapshot: Snapshot, question: PreemptQuestion, setup: Setup
+) -> PreemptReport:
+    """Return whom the workload has preempted, and whom it would in a rollout of another class."""
+    pods = pods_of(snapshot, workload)
+    recorded = recorded_victims_of(pods, snapshot)
+    rows = recorded_victim_rows(recorded)
+    pod = next((pod for pod in pods if not pod.terminal), pods[0])
+    assumed = _assumed_priority(question, pod, snapshot)
+    if assumed is not None and assumed.class_name == pod.spec.priority_class_name:
+        rows.append(Row(Label.NOTE, f"it has {assumed.class_words} already"))
+        assumed = None
+    reference = PodReference(workload.namespace, workload.name)
+    # No pod waits, so this dry run has only the facts about the question.
+    dry_run = PreemptionDryRun(
+        scheduler=setup.scheduler_for(pods[0]).name,
+        version_assumed=setup.version_assumed,
+        pod=replace(reference, priority=assumed.priority) if assumed else reference,
+        node_count=len(snapshot.all(Node)),
+        workload=ObjectName.of(workload),
+        budgets_read=assumed is None or snapshot.read(PodDisruptionBudget),
+    )
+    build = partial(PreemptReport, **asdict(dry_run), recorded_victims=recorded)
+    if assumed is None:
+        return build(rows=tuple(rows))
+
+    build = partial(build, priority_class=assumed.priority_class, is_class_assumed=True)
+    reported_rows = tuple(row for row in rows if row.label is Label.REPORTED)
+    replay = AllReplays(snapshot, setup).of(pod)
+    if replay.outcomes is None or not isinstance(workload, Rollable):
+        return build(rows=reported_rows)
+    outcome = replay.outcomes.simulate((assumed,), pod)
+    left_short = workloads_left_short(outcome.effects, Problem(cluster=replay.cluster))
+    victims = describe_victims(outcome, dry_run, None, FixScope(replay.cluster, pod.namespace, pod))
+    return build(
+        outcome=outcome,
+        outcome_of_evictions=outcome,
+        left_short=tuple(effect for effect in left_short if effect.workload != outcome.workload),
+        victim_table=victims.table,
+        victim_rows=victims.table_as_rows,
+        rows=in_label_order((*reported_rows, *setup.doubt_rows(snapshot), *victims.other_rows)),
+    )
+
+
+def _preempt_for_pod(
+    trials: PriorityTrials, question: PreemptQuestion, notes: Sequence[Row]
+) -> PreemptReport:
+    """Return the report on the pod of `trials`. `notes` are further rows for it."""
+    pod = trials.pod
+    assumed = _assumed_priority(question, pod, trials.replay.snapshot)
+    attempt = trials.attempt(assumed)
+    result = try_preemption(attempt, assumed, trials)
+    own = result.at_priority
+    dry_run = own.dry_run
+
+    # Find what `why` says about the pod. An attempt has `winners` if the pod fits without
+    # evictions.
+    fits_already = (
+        attempt.winners and assumed is None and dry_run.gets_node and not own.helps_only_some
+    )
     with_fixes = question.with_fixes and not (pod.spec.node_name or fits_already)
     investigation = _investigate(attempt, trials, with_fixes=with_fixes)
-    explanation = explain(investigation)
-    if not attempt.winners or report.may_lack_blocking_pods:
-        report = replace(
-            report, diagnosis=explanation.diagnosis.reason, changes=explanation.changes
-        )
-    if not (assumed or attempt.winners or report.on_node):
-        report = replace(report, outlook=explanation.diagnosis.outlook)
-    if (outcome := report.outcome_of_evictions) is not None:
-        problem = Problem(cluster=trials.cluster, culprit=investigation.culprit)
-        report = replace(report, left_short=tuple(workloads_left_short(outcome.effects, problem)))
-    scope = FixScope(trials.cluster, pod.namespace, pod)
-    report = with_preempt_rows(report, explanation, scope)
-    report = replace(report, rows=in_label_order((*report.rows, *setup.doubt_rows(snapshot))))
-    if not with_fixes or (assumed is None and investigation.recovers):
-        return report
+    diagnosis = explain(investigation).diagnosis
+    shown_diagnosis = diagnosis if not attempt.winners or dry_run.may_lack_blocking_pods else None
+    shows_outlook = not (assumed or attempt.winners or dry_run.on_node)
 
-    question.on_settled(report, Settled.OUTLOOK)
+    outcome = result.outcome_of_evictions
+    problem = Problem(cluster=trials.cluster, culprit=investigation.culprit)
+    left_short = workloads_left_short(outcome.effects, problem) if outcome else ()
+    scope = FixScope(trials.cluster, pod.namespace, pod)
+    victims = describe_victims(outcome, dry_run, result.higher_priority, scope)
+    rows = *explanatory_rows(result, shown_diagnosis, scope), *victims.other_rows, *notes
+    build = partial(
+        PreemptReport,
+        **asdict(dry_run),
+        priority_class=assumed.priority_class if assumed else pod.spec.priority_class_name,
+        is_class_assumed=assumed is not None,
+        outcome=own.outcome,
+        helps_only_some=own.helps_only_some,
+        nomination=own.nomination,
+        is_under_way=own.nomination_under_way is not None,
+        higher_priority=result.higher_priority,
+        no_priority_helps=result.no_priority_helps,
+        needs_system_class=result.needs_system_class,
+        partner=result.partner,
+        obstacle_is_diagnosis=result.obstacle_is_diagnosis,
+        outcome_of_evictions=outcome,
+        left_short=tuple(left_short),
+        diagnosis=shown_diagnosis.reason if shown_diagnosis else "",
+        changes=shown_diagnosis.changes if shown_diagnosis else (),
+        outlook=diagnosis.outlook if shows_outlook else (),
+        victim_table=victims.table,
+        victim_rows=victims.table_as_rows,
+        rows=in_label_order(rows),
+    )
+    if not with_fixes or (assumed is None and investigation.recovers):
+        return build()
+    question.on_settled(build(), Settled.OUTLOOK)
+    fixes = _search_fixes(investigation, result, question, trials)
+    return build(fixes=fixes, rows_in_table=rows_repeating_table(fixes, result, victims, scope))
+
+
+def _search_fixes(
+    investigation: Investigation,
+    result: PreemptionResult,
+    question: PreemptQuestion,
+    trials: PriorityTrials,
+) -> Fixes:
+    """Return the fixes, with the one that raises the priority. They are empty if none was tried."""
+    offer = result.priority_to_offer
     priority_fix = None
-    if offered_priority and offered_priority.class_name != pod.spec.priority_class_name:
-        priority_fix = _priority_fix(offered_priority, report, trials)
+    if offer and offer.class_name != trials.pod.spec.priority_class_name:
+        priority_fix = _priority_fix(offer, result, trials, is_assumed=question.assumes_priority)
     search = PodSearch(
         investigation,
         trials.replay.scheduler,
         all_fixes=question.all_fixes,
         priority_fix=priority_fix,
-        names_victims=report.is_class_assumed,
+        names_victims=question.assumes_priority,
     )
     fixes = advise(search)
-    # `replays` counts the edits that were tried. An empty `Fixes()` stands for "nothing was tried".
-    has_answer = fixes.items or fixes.replays or search.is_searched
-    report = replace(report, fixes=fixes if has_answer else Fixes())
-    return with_rows_of_priority_fix(report, offered_priority, scope)
+    # `replays` counts the edits that were tried.
+    return fixes if fixes.items or fixes.replays or search.is_searched else Fixes()
 
 
 def _check_priority(question: PreemptQuestion, snapshot: Snapshot) -> None:
@@ -265,97 +312,6 @@ def _assumed_priority(
     return None
 
 
-def _report_at_priority(
-    assumed: RaisePriority | None, attempt: Attempt, trials: PriorityTrials
-) -> PreemptReport:
-    """Return the report at the pod's own priority or at `assumed`, without rows and fixes."""
-    pod = trials.pod
-    replay = trials.replay
-    simulator = trials.outcomes
-    evidence = Evidence(attempt, trials.cluster)
-    edits = (assumed,) if assumed and assumed.class_name != pod.spec.priority_class_name else ()
-    # An in-place resize that waits for room may evict pods too, which the dry run does not cover.
-    resize = ("its deferred resize",) if resize_may_evict(pod, trials.setup.server) else ()
-    workload = top_workload(pod, replay.snapshot)
-    is_about_pod_alone = pod.spec.node_name or workload.kind == Pod.kind_name
-    # The real scheduler's last message is about a pod that waits in the unchanged cluster.
-    is_real = not (pod.spec.node_name or replay.snapshot.has_what_if_changes)
-    report = dry_run_report(
-        attempt,
-        version_assumed=trials.setup.version_assumed,
-        not_modelled=replay.scheduler.not_modelled(attempt.pod),
-        evicted=tuple(trials.victims(attempt)),
-        budgets_read=replay.snapshot.read(PodDisruptionBudget),
-    )
-    # The node that the real scheduler has nominated says nothing about another priority.
-    nomination = None if assumed else nomination_of(attempt.pod, replay.cluster, replay.scheduler)
-    return replace(
-        report,
-        workload=None if is_about_pod_alone else workload,
-        on_node=pod.spec.node_name,
-        priority_class=assumed.priority_class if assumed else pod.spec.priority_class_name,
-        may_lack_blocking_pods=bool(attempt.winners)
-        and is_real
-        and may_lack_blocking_pods(Evidence(trials.attempt(None), trials.cluster)),
-        is_class_assumed=assumed is not None,
-        nomination=nomination,
-        outcome=simulator.simulate(edits, pod) if simulator else None,
-        undecided_by=(*report.undecided_by, *resize),
-        usable=evidence.funnel.remaining_nodes,
-        too_small=_resources_too_small(evidence, report.nothing_to_evict),
-        place=evidence.target_pools.describe_nodes(evidence.funnel.remaining_nodes),
-    )
-
-
-def _resources_too_small(evidence: Evidence, nothing_to_evict: Sequence[str]) -> tuple[str, ...]:
-    """Return the resources that every node with possible victims would lack even if it were empty.
-
-    This explains why preemption fails although there are pods of a lower priority: they are all on
-    small nodes. The result is empty if no node has such pods, or if no node is large enough anyway.
-    """
-    usable = set(evidence.funnel.remaining_nodes)
-    priority = evidence.pod.priority
-    lacking_by_node: dict[str, set[str]] = {name: set() for name in usable}
-    for name, cause in evidence.causes.on_nodes(InsufficientResource):
-        if name in usable and cause.requested > cause.allocatable:
-            lacking_by_node[name].add(cause.resource)
-    lacking_on_victim_nodes = []
-    for name in usable.difference(nothing_to_evict):
-        if any(other.pod.priority < priority for other in evidence.cluster.nodes[name].pods):
-            lacking_on_victim_nodes.append(lacking_by_node[name])
-    if not lacking_on_victim_nodes or all(lacking_by_node.values()):
-        return ()
-    return tuple(sorted(set.intersection(*lacking_on_victim_nodes)))
-
-
-def _with_priority_to_offer(
-    report: PreemptReport, assumed: RaisePriority | None, attempt: Attempt, trials: PriorityTrials
-) -> tuple[PreemptReport, RaisePriority | None]:
-    """Try higher priorities if they may help.
-
-    Return the report with what they achieve, and the priority to offer as a fix, or None.
-    """
-    if not report.may_need_priority:
-        if assumed is None and report.helps_only_some:
-            # This pod gets a node, but other pods of its workload do not.
-            return report, trials.lowest_for_whole_workload(
-                trials.priorities_above(attempt, report.usable)
-            )
-        return report, assumed if report.nominated else None
-    higher = trials.priorities_above(attempt, report.usable)
-    if (lowest := trials.lowest_that_preempts(higher)) is not None:
-        edit, result = lowest
-        return replace(report, higher_priority=result), edit
-    highest_attempt = trials.attempt(higher[-1]) if higher else attempt
-    report = replace(
-        report,
-        no_priority_helps=True,
-        needs_system_class=trials.preempts_as_system_pod(),
-        partner=trials.lost_partner(highest_attempt),
-    )
-    return report, None
-
-
 def _investigate(attempt: Attempt, trials: PriorityTrials, *, with_fixes: bool) -> Investigation:
     """Return what `why` finds about the pod. A pod with a node is explained as if it were new."""
     if trials.pod.spec.node_name:
@@ -363,23 +319,25 @@ def _investigate(attempt: Attempt, trials: PriorityTrials, *, with_fixes: bool) 
     return investigate(trials.replay.evidence(trials.pod, with_remedies=with_fixes))
 
 
-def _priority_fix(edit: RaisePriority, report: PreemptReport, trials: PriorityTrials) -> Fix:
+def _priority_fix(
+    edit: RaisePriority, result: PreemptionResult, trials: PriorityTrials, *, is_assumed: bool
+) -> Fix:
     """Return the candidate fix that raises the priority, with its simulated outcome or victims."""
     fix = Fix((edit,))
-    higher = report.higher_priority
-    if higher is not None or report.is_class_assumed:
-        # The report already has the results for this priority.
-        fix = fix.with_trial(nodes=(higher.node,) if higher else report.nominated[:1])
-        outcome = report.outcome_of_evictions
+    dry_run = result.at_priority.dry_run
+    higher = result.higher_priority
+    if higher is not None or is_assumed:  # This priority has been tried already.
+        fix = fix.with_trial(nodes=(higher.node,) if higher else dry_run.nominated[:1])
+        outcome = result.outcome_of_evictions
     else:
         outcome = trials.outcome(edit)
     if outcome is not None:
         return fix.with_outcome(outcome)
-    return fix.with_price(victims=tuple(victim.pod.key for victim in report.victims))
+    return fix.with_price(victims=tuple(victim.pod.key for victim in (higher or dry_run).evicted))
 
 
 def _preempt_in_kueue(
-    snapshot: Snapshot, question: PreemptQuestion, setup: Setup
+    snapshot: Snapshot, question: PreemptQuestion, setup: Setup, notes: Sequence[Row]
 ) -> PreemptReport | None:
     """Return the report on whom Kueue evicts for the target; None unless that waits for Kueue."""
     if kueue_admissions_of(AllReplays(snapshot, setup)) is None:
@@ -397,6 +355,7 @@ def _preempt_in_kueue(
     _, namespace, name = admission.target.split("/")
     # A gated pod has an explanation of its own. A suspended Job has no pods, and so has none.
     explanation = report.explanations[0] if report.explanations else None
+    rows = tuple(map(_reveal_preemption_row, admission.diagnosis.rows))
     return PreemptReport(
         scheduler=report.scheduler,
         version_assumed=report.version_assumed,
@@ -405,7 +364,7 @@ def _preempt_in_kueue(
         held=tuple(explanation.rejection) if explanation is not None else (),
         diagnosis=admission.diagnosis.reason,
         admission=admission,
-        rows=tuple(map(_reveal_preemption_row, admission.diagnosis.rows)),
+        rows=in_label_order((*rows, *notes)) if notes else rows,
         outlook=admission.diagnosis.outlook,
         fixes=admission.fixes,
     )

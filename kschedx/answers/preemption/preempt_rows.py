@@ -9,92 +9,106 @@ scheduler's preemption for the pod alone.
 from collections.abc import Iterator
 
 from kschedx.advice.edits.edit import FixScope
-from kschedx.advice.edits.priority import RaisePriority
-from kschedx.base.record import replace
+from kschedx.advice.fixes import Fixes
+from kschedx.answers.preemption.results import PreemptionResult
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names, join_names
 from kschedx.diagnosis.diagnoses.scheduler.undecided import quoted_error
 from kschedx.diagnosis.remark import ignored_fields_sentence
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.pod_workload import workload_kind_and_name
-from kschedx.output.reports.explanation import Explanation
-from kschedx.output.reports.preempt import PreemptReport
-from kschedx.output.reports.victims import EvictedPod
+from kschedx.output.reports.explanation import ReportedDiagnosis
+from kschedx.output.reports.preempt_dry_run import PreemptionDryRun
+from kschedx.output.reports.victims import EvictedPod, HigherPriority
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.outcome import Evictions, Outcome
 from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
 from kschedx.rows.evictions import eviction_rows, rows_beside_victims, victim_rows
 from kschedx.rows.outcomes import what_stops_the_rest, why_uncertain
-from kschedx.rows.row import Label, Row, in_label_order
-from kschedx.rows.victim_table import victim_table
+from kschedx.rows.row import Label, Row
+from kschedx.rows.victim_table import VictimTable, victim_table
 
 
-def with_preempt_rows(
-    report: PreemptReport, explanation: Explanation, scope: FixScope
-) -> PreemptReport:
-    """Return the report with its rows and its table of victims.
+class Victims(Record):
+    """The pods that are evicted, as the answer shows them."""
 
-    `explanation` is about the pod at its own priority.
+    other_rows: tuple[Row, ...]
+    """The rows on what else the evictions do."""
+    table: VictimTable = VictimTable()
+    table_as_rows: tuple[Row, ...] = ()
+    """What `table` says, with one row for each workload."""
+
+
+def explanatory_rows(
+    result: PreemptionResult, diagnosis: ReportedDiagnosis | None, scope: FixScope
+) -> Iterator[Row]:
+    """Yield all rows but those on the victims.
+
+    `diagnosis` says why the pod has no node at its own priority. It is None if the pod fits.
     """
-    rows = [*_diagnosis_rows(report, explanation), *_doubt_rows(report)]
-    if (running_preemption := report.nomination_under_way) is not None:
+    if diagnosis is not None and diagnosis.reason:
+        yield from _diagnosis_rows(result, diagnosis)
+    own = result.at_priority
+    yield from _doubt_rows(own.dry_run, is_simulated=own.outcome is not None)
+    if (running_preemption := own.nomination_under_way) is not None:
         victims = scope.pods(victim.pod.key for victim in running_preemption.victims)
-        rows.append(Row(Label.PREEMPTION, f"has already evicted {victims}"))
-    if report.needs_system_class:
-        rows.append(Row(Label.PREEMPTION, "possible only with a PriorityClass of the system"))
-    if report.higher_priority and report.higher_priority.higher_classes:
-        classes = join_names(report.higher_priority.higher_classes, "or")
-        rows.append(Row(Label.PREEMPTION, f"also possible with {classes}", is_detail=True))
-    return with_victims(replace(report, rows=tuple(rows)), scope)
+        yield Row(Label.PREEMPTION, f"has already evicted {victims}")
+    if result.needs_system_class:
+        yield Row(Label.PREEMPTION, "possible only with a PriorityClass of the system")
+    if result.higher_priority and result.higher_priority.higher_classes:
+        classes = join_names(result.higher_priority.higher_classes, "or")
+        yield Row(Label.PREEMPTION, f"also possible with {classes}", is_detail=True)
 
 
-def with_victims(report: PreemptReport, scope: FixScope) -> PreemptReport:
-    """Return the report with the table of victims, and the rows on what else the evictions do."""
-    rows = list(report.rows)
-    if (simulated := report.outcome_of_evictions) is not None:
-        rows += _remaining_obstacle_rows(simulated, scope)
-    outcome = _outcome_with_victims(report, scope)
+def describe_victims(
+    simulated: Outcome | None,
+    dry_run: PreemptionDryRun,
+    higher: HigherPriority | None,
+    scope: FixScope,
+) -> Victims:
+    """Return the victims of the simulation, or else those of the dry run.
+
+    `higher` is the result at a higher priority if the pod needs one, whose victims then count.
+    """
+    rows = list(_remaining_obstacle_rows(simulated, scope)) if simulated else []
+    is_usable = simulated is not None and (simulated.victims or not simulated.not_checked)
+    outcome = simulated if is_usable else _outcome_of_dry_run(dry_run, higher, scope)
     if outcome is None:
-        return replace(report, rows=in_label_order(rows))
-    table = victim_table(_with_tied_victims(outcome, report, scope), scope.cluster)
+        return Victims(tuple(rows))
+    table = victim_table(_with_tied_victims(outcome, dry_run, scope), scope.cluster)
     if not table.pods:  # Only pods that are Pending now are evicted, after they have started.
-        rows += eviction_rows(outcome, scope, Label.PREEMPTION)
-        return replace(report, rows=in_label_order(rows))
+        return Victims((*rows, *eviction_rows(outcome, scope, Label.PREEMPTION)))
     rows += rows_beside_victims(outcome, scope)
-    if report.budgets_read and not outcome.harm.may_break_budget:
+    if dry_run.budgets_read and not outcome.harm.may_break_budget:
         rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_computed=True))
     if scope.cluster.snapshot.lacks_pods:
         rows.append(Row(Label.UNSURE, "the input lacks some pods, so others may be evicted"))
-    return replace(
-        report,
-        rows=in_label_order(rows),
-        victim_table=table,
-        victim_rows=tuple(victim_rows(outcome, scope)),
-    )
+    return Victims(tuple(rows), table, tuple(victim_rows(outcome, scope)))
 
 
-def with_rows_of_priority_fix(
-    report: PreemptReport, priority: RaisePriority | None, scope: FixScope
-) -> PreemptReport:
-    """Return the report with the rows of the fix for `priority` that only repeat its table.
+def rows_repeating_table(
+    fixes: Fixes, result: PreemptionResult, victims: Victims, scope: FixScope
+) -> tuple[Row, ...]:
+    """Return the rows of the fix that raises the priority, if they only repeat the victims' table.
 
     The commands of a fix are simulated once more, and may then have other victims.
     """
-    fixes = report.fixes.items if report.fixes else ()
-    of_fix = next((fix.outcome for fix in fixes if fix.edits == (priority,)), None)
-    of_table = report.outcome_of_evictions
-    if not (of_fix and of_table and report.victim_table.pods):
-        return report
+    edits = (result.priority_to_offer,)
+    of_fix = next((fix.outcome for fix in fixes.items if fix.edits == edits), None)
+    of_table = result.outcome_of_evictions
+    if not (of_fix and of_table and victims.table.pods):
+        return ()
     if of_fix.harm.summary_key != of_table.harm.summary_key:
-        return report
-    return replace(report, rows_in_table=tuple(victim_rows(of_fix, scope)))
+        return ()
+    return tuple(victim_rows(of_fix, scope))
 
 
-def _with_tied_victims(outcome: Outcome, report: PreemptReport, scope: FixScope) -> Outcome:
+def _with_tied_victims(outcome: Outcome, dry_run: PreemptionDryRun, scope: FixScope) -> Outcome:
     """Return the outcome with the victims on all nodes that the dry run may choose just as well."""
-    nodes = {*report.nominated, *(report.shortlist.may_nominate if report.shortlist else ())}
+    nodes = {*dry_run.nominated, *(dry_run.shortlist.may_nominate if dry_run.shortlist else ())}
     keys: set[str] = set()
-    for candidate in report.candidates:
+    for candidate in dry_run.candidates:
         if candidate.node in nodes:
             keys.update(victim.pod.key for victim in candidate.victims)
             keys.update(pod.key for pod in candidate.equals)
@@ -109,19 +123,18 @@ def _with_tied_victims(outcome: Outcome, report: PreemptReport, scope: FixScope)
     )
 
 
-def _diagnosis_rows(report: PreemptReport, explanation: Explanation) -> Iterator[Row]:
+def _diagnosis_rows(result: PreemptionResult, diagnosis: ReportedDiagnosis) -> Iterator[Row]:
     """Yield why the pod has no node, except the rows on preemption, which this module writes."""
-    if not report.diagnosis:
-        return
-    rows = [row for row in explanation.diagnosis.rows if row.label is not Label.PREEMPTION]
+    dry_run = result.at_priority.dry_run
+    rows = [row for row in diagnosis.rows if row.label is not Label.PREEMPTION]
     yield from rows
-    if not (report.nomination_under_way or report.not_checked):
+    if not (result.at_priority.nomination_under_way or dry_run.not_checked):
         # The summary is only a detail if the verdict or a row on the pod's needs already says it.
         shows_needs = any(row.label is Label.NEEDS and not row.is_detail for row in rows)
         is_in_verdict = (
-            bool(report.held or report.error or report.winners) or report.obstacle_is_diagnosis
+            bool(dry_run.held or dry_run.error or dry_run.winners) or result.obstacle_is_diagnosis
         )
-        text = f"it has no node because {report.diagnosis}"
+        text = f"it has no node because {diagnosis.reason}"
         yield Row(Label.WHY, text, is_detail=shows_needs or is_in_verdict)
 
 
@@ -135,46 +148,43 @@ def _remaining_obstacle_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]
         yield Row(Label.THEN, obstacle, is_computed=True)
 
 
-def _doubt_rows(report: PreemptReport) -> Iterator[Row]:
+def _doubt_rows(dry_run: PreemptionDryRun, *, is_simulated: bool) -> Iterator[Row]:
     """Yield what the answer assumes, and what it could not check."""
-    if report.already_scheduled_note:
-        yield Row(Label.NOTE, report.already_scheduled_note)
-    if report.not_checked:
-        if report.unchecked:
-            yield Row(Label.UNSURE, report.unchecked[0].message)
-    elif report.undecided_by and report.eligible and not report.held:
-        yield Row(Label.PREEMPTION, f"by the other rules, it {report.dry_run_result}")
-    if report.error:
+    if dry_run.already_scheduled_note:
+        yield Row(Label.NOTE, dry_run.already_scheduled_note)
+    if dry_run.not_checked:
+        if dry_run.unchecked:
+            yield Row(Label.UNSURE, dry_run.unchecked[0].message)
+    elif dry_run.undecided_by and dry_run.eligible and not dry_run.held:
+        yield Row(Label.PREEMPTION, f"by the other rules, it {dry_run.dry_run_result}")
+    if dry_run.error:
         yield Row(
-            Label.UNSURE, f"the scheduler fails with {quoted_error(report.error)}", is_detail=True
+            Label.UNSURE, f"the scheduler fails with {quoted_error(dry_run.error)}", is_detail=True
         )
-    if report.unknown_fields:
-        yield Row(Label.UNSURE, ignored_fields_sentence(report.scheduler, report.unknown_fields))
-    if report.nominated and report.outcome is None and not report.on_node:
+    if dry_run.unknown_fields:
+        yield Row(Label.UNSURE, ignored_fields_sentence(dry_run.scheduler, dry_run.unknown_fields))
+    if dry_run.nominated and not is_simulated and not dry_run.on_node:
         yield Row(Label.UNSURE, "what other waiting pods of its workload would evict")
     # In a large cluster, the scheduler stops at enough candidates, starting from a random node.
-    possible_nodes = report.shortlist.may_nominate if report.shortlist is not None else ()
-    if other_nodes := [name for name in possible_nodes if name not in report.nominated]:
+    possible_nodes = dry_run.shortlist.may_nominate if dry_run.shortlist is not None else ()
+    if other_nodes := [name for name in possible_nodes if name not in dry_run.nominated]:
         names = join_few_names(other_nodes, "or")
         yield Row(Label.UNSURE, f"the scheduler compares only some nodes, and may choose {names}")
 
 
-def _outcome_with_victims(report: PreemptReport, scope: FixScope) -> Outcome | None:
-    """Return the simulated outcome, or else one that is made up from the dry run's victims.
-
-    Return None if there is no usable simulation and the dry run evicts nothing.
-    """
-    outcome = report.outcome_of_evictions
-    if outcome is not None and (outcome.victims or not outcome.not_checked):
-        return outcome
-    if not (report.victims and report.enabled):  # `enabled`: whether the scheduler preempts at all
+def _outcome_of_dry_run(
+    dry_run: PreemptionDryRun, higher: HigherPriority | None, scope: FixScope
+) -> Outcome | None:
+    """Return an outcome that is made up from the dry run's victims; None if it evicts nothing."""
+    evicted = (higher or dry_run).evicted
+    if not (evicted and dry_run.enabled):  # `enabled`: whether the scheduler preempts at all
         return None
     by_workload: dict[ObjectName, list[EvictedPod]] = {}
-    for victim in report.victims:
+    for victim in evicted:
         by_workload.setdefault(_workload_of(victim.pod.key, scope), []).append(victim)
     # The dry run is about one pod, which gets its node.
     return Outcome(
-        _workload_of(report.pod.key, scope),
+        _workload_of(dry_run.pod.key, scope),
         wanted=1,
         ready=1,
         ready_before=0,
@@ -185,8 +195,8 @@ def _outcome_with_victims(report: PreemptReport, scope: FixScope) -> Outcome | N
             _summarize_evictions(workload, victims, scope)
             for workload, victims in by_workload.items()
         ),
-        broken_budgets=report.dry_run_budgets,
-        preempted_pods=tuple(_as_preempted(victim, scope) for victim in report.victims),
+        broken_budgets=higher.budgets_violated if higher else dry_run.budgets_violated,
+        preempted_pods=tuple(_as_preempted(victim, scope) for victim in evicted),
     )
 
 

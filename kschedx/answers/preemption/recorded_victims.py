@@ -8,20 +8,16 @@ snapshot attaches each such event to another pod of the victim's workload.
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.answers.question.setup import Setup
 from kschedx.base.words import format_count
 from kschedx.model.api.event import Event
-from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.status.events import ReportedMessage
-from kschedx.model.cluster.wording.references import ObjectName, PodReference
-from kschedx.model.cluster.workloads.ownership import pods_in_namespace, pods_of
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import pods_in_namespace
 from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.snapshot.events import PREEMPTED
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.victims import RecordedVictim
 from kschedx.rows.row import Label, Row
 
@@ -33,15 +29,14 @@ _NOTE_ON_MISSING_VICTIMS: Final = (
 )
 
 
-def report_without_pending_pod(
-    workload: Workload, snapshot: Snapshot, setup: Setup
-) -> PreemptReport:
-    """Return the report on a workload that has pods, of which none waits for a node."""
-    pods = pods_of(snapshot, workload)
-    # The workloads that still have Pending pods come first.
-    victims = sorted(
-        _victims_of(pods, snapshot), key=lambda victim: (not victim.pending_count, victim.workload)
-    )
+def recorded_victims_of(pods: Sequence[Pod], snapshot: Snapshot) -> tuple[RecordedVictim, ...]:
+    """Return the workloads that these pods have preempted, first those with Pending pods."""
+    victims = _victims_of(pods, snapshot)
+    return tuple(sorted(victims, key=lambda victim: (not victim.pending_count, victim.workload)))
+
+
+def recorded_victim_rows(victims: Sequence[RecordedVictim]) -> list[Row]:
+    """Return a row for each victim, and notes on what the rows leave out."""
     rows = [
         Row(Label.REPORTED, victim.message, source=victim.source, is_detail=position >= _MAX_ROWS)
         for position, victim in enumerate(victims)
@@ -50,15 +45,7 @@ def report_without_pending_pod(
         more = format_count(len(victims) - _MAX_ROWS, "more workload")
         rows.append(Row(Label.NOTE, f"--details lists {more}"))
     rows.append(Row(Label.NOTE, _NOTE_ON_MISSING_VICTIMS, is_detail=bool(victims)))
-    return PreemptReport(
-        scheduler=setup.scheduler_for(pods[0]).name,
-        version_assumed=setup.version_assumed,
-        pod=PodReference(workload.namespace, workload.name),
-        node_count=len(snapshot.all(Node)),
-        workload=ObjectName.of(workload),
-        recorded_victims=tuple(victims),
-        rows=tuple(rows),
-    )
+    return rows
 
 
 def _victims_of(preemptors: Sequence[Pod], snapshot: Snapshot) -> Iterator[RecordedVictim]:

@@ -1,9 +1,8 @@
 """The report of `kschedx preempt`, which answers "would evicting other pods let this pod run?".
 
-The "dry run" is the scheduler's test for one pod: on each node, it leaves out the pods of lower
-priority and checks whether the pod then fits. The `outcome` comes from a longer simulation of all
-waiting pods of the workload. The "verdict" is the opening answer, such as "Yes: ..." or "No: ...".
-The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+The report extends the "dry run", the test for one pod. The `outcome` comes from a longer simulation
+of all waiting pods of the workload. The "verdict" is the opening answer, such as "Yes: ..." or "No:
+...". The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
 
 Two inherited fields decide much. `winners` are the best nodes that the pod fits without evictions,
 and `held` has the reasons why the scheduler does not even try the pod. An `Outcome` counts the pods
@@ -12,17 +11,15 @@ cluster, and the verdict does not rest on its counts.
 """
 
 from collections.abc import Iterator, Sequence
-from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes, fix_by_number
-from kschedx.base.published import Hidden, NodeNames, published
+from kschedx.base.published import Hidden, published
 from kschedx.base.record import replace
 from kschedx.base.words import (
     as_sentence_keeping_names,
     format_count,
     inflect,
-    join_best_node_names,
     join_few_names,
     join_names,
 )
@@ -31,89 +28,27 @@ from kschedx.diagnosis.history.change import RecentChange
 from kschedx.diagnosis.reported.placement import Nomination
 from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.model.cluster.wording.names import relative_name
-from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.admission import AdmissionExplanation, QuotaHolder
-from kschedx.output.reports.candidates import RankedCandidate, Shortlist
+from kschedx.output.reports.candidates import Shortlist
+from kschedx.output.reports.preempt_dry_run import PreemptionDryRun
 from kschedx.output.reports.preempt_sentences import (
     describe_permanent_harm,
     describe_progress,
     describe_victim_count,
 )
 from kschedx.output.reports.rejected_nodes import (
-    RejectedNodes,
     rejected_node_paragraphs,
 )
-from kschedx.output.reports.report import PodReport, not_replayed_clause
-from kschedx.output.reports.victims import EvictedPod, HigherPriority, RecordedVictim
+from kschedx.output.reports.report import not_replayed_clause
+from kschedx.output.reports.victims import HigherPriority, RecordedVictim
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.row import Label, Row, in_label_order
 from kschedx.rows.victim_table import VictimTable
 
-COMPARISON_HEADING: Final = "Compared from left to right; the first difference decides"
-"""The heading of the table that compares the candidate nodes."""
-CRITERIA_HEADERS: Final = (
-    "PDB violations",
-    "top priority",
-    "pods",
-    "sum of priorities",
-    "latest start",
-)
-"""The column headers for the criteria by which the scheduler picks a node, in their order.
 
-The scheduler compares the sums first, but adds so much to each priority that fewer pods win.
-"""
-
-
-class PreemptReport(PodReport, kw_only=True):
+class PreemptReport(PreemptionDryRun, kw_only=True):
     """A report on whether evicting pods of lower priority lets a pod be scheduled."""
-
-    not_checked: bool = False
-    """True if it is unknown whether evictions are needed.
-
-    That happens when kschedx could not check one of the scheduling rules.
-    """
-    enabled: bool = True
-    """Whether the scheduler's profile has preemption enabled."""
-    eligible: bool = True
-    """Whether the pod is allowed to preempt other pods."""
-    ineligible_reason: str = ""
-    """The scheduler's reason why the pod may not preempt other pods."""
-    never_preempts: Hidden[bool] = False
-    """Whether the pod has the preemptionPolicy Never."""
-    ineligible_cause: Hidden[str] = ""
-    """Why the pod may not preempt, as the words that follow "because of" in the verdict."""
-    tried: NodeNames = ()
-    """Nodes on which evictions were tried."""
-    not_helpful: tuple[RejectedNodes, ...] = ()
-    """The nodes where no eviction can help, grouped by cause. The largest group comes first."""
-    nothing_to_evict: NodeNames = ()
-    """Nodes without any pod of lower priority."""
-    still_rejected: tuple[RejectedNodes, ...] = ()
-    """Nodes that would reject the pod even after all pods of lower priority were evicted."""
-    candidates: tuple[RankedCandidate, ...] = ()
-    """The nodes where the pod would fit after evictions, the best first."""
-    nominated: NodeNames = ()
-    """The node that the scheduler would nominate for the pod.
-
-    Several nodes are listed if they are equally good candidates.
-    """
-    decided_by: str = ""
-    """The criterion that selected the best candidate; empty if there was no choice."""
-    evicted: tuple[EvictedPod, ...] = ()
-    """The pods that would be evicted for this one pod, and what happens to each afterwards.
-
-    If `nominated` lists several nodes, these are the pods on the first of them.
-    """
-    shortlist: Shortlist | None = None
-    """The limit on how many candidate nodes the real scheduler compares; null without a limit."""
-    budgets_read: bool = True
-    """Whether disruption budgets were read. If not, the real ranking may differ."""
-    undecided_by: tuple[str, ...] = ()
-    """The plugins that kschedx does not replay and that could change the answer.
-
-    They are also listed in `notModelled`.
-    """
 
     diagnosis: str = ""
     """The reason why the pod fits no node, as `why` words it; empty if the pod fits."""
@@ -148,8 +83,6 @@ class PreemptReport(PodReport, kw_only=True):
     Null if that workload has a Pending pod. Without one, `pod` has the name of the workload, which
     is empty if none was asked about. Only the rollout of an assumed class is then simulated.
     """
-    may_lack_blocking_pods: Hidden[bool] = False
-    """Whether the pod fits only the pods in the input, which lacks some that may be in its way."""
     left_short: Hidden[tuple[Effect, ...]] = ()
     """The effects on other workloads that would lack pods after the evictions."""
     nomination: Nomination | None = None
@@ -166,72 +99,28 @@ class PreemptReport(PodReport, kw_only=True):
     """A sentence on what happens if nobody acts; empty if unknown, or if a class is assumed."""
     needs_system_class: Hidden[bool] = False
     """Whether the pod would preempt only with a priority that is reserved for the system."""
-    workload: Hidden[ObjectName | None] = None
-    """The pod's workload; None if the verdict names the pod itself."""
     partner: Hidden[str] = ""
     """The workload that the pod's affinity needs, if preemption fails by evicting that too."""
-    too_small: Hidden[tuple[str, ...]] = ()
-    """The resources of which all nodes with possible victims have too little, even when empty."""
-    place: Hidden[str] = ""
-    """Where the nodes in `usable` are, such as "pool general"; empty in a small cluster."""
-    error: Hidden[str] = ""
-    """The error with which the scheduler gives up on the pod; empty if there is none."""
-    usable: Hidden[tuple[str, ...]] = ()
-    """The nodes that permanent rules, such as a node selector, allow; or else the closest ones."""
+    helps_only_some: Hidden[bool] = False
+    """Whether this pod gets a node, while other waiting pods of its workload may not."""
+    outcome_of_evictions: Hidden[Outcome | None] = None
+    """The simulation in which the evictions happen; None if there is none."""
+    is_under_way: Hidden[bool] = False
+    """Whether the pod has a `nomination`, and waits for the pods that it has preempted to stop."""
+    obstacle_is_diagnosis: Hidden[bool] = False
+    """Whether evictions fail for the same reason that `diagnosis` gives for the Pending pod."""
 
     @property
     def solved(self) -> bool:
         """Whether all waiting pods get a node, either now or after evictions."""
         if self.admission is not None:
             return bool(self.admission.evicts) or not self.admission.finding
-        return not self.has_pending_pod or (self._gets_node and not self.helps_only_some)
+        return not self.has_pending_pod or (self.gets_node and not self.helps_only_some)
 
     @property
     def has_pending_pod(self) -> bool:
         """Whether there is a pod to replay. A pod that the user has named counts as Pending."""
         return self.recorded_victims is None
-
-    @property
-    def _gets_node(self) -> bool:
-        """Whether the dry run surely finds a node for the pod, with or without evictions."""
-        is_in_doubt = self.undecided_by or self.may_lack_blocking_pods
-        return bool(self.winners or (self.nominated and self.enabled)) and not is_in_doubt
-
-    @property
-    def helps_only_some(self) -> bool:
-        """Whether this pod gets a node, while other waiting pods of its workload may not."""
-        outcome = self.outcome if self._gets_node else None
-        return outcome is not None and not outcome.not_checked and outcome.placed < outcome.waiting
-
-    @property
-    def outcome_of_evictions(self) -> Outcome | None:
-        """The simulation in which the evictions happen, at `higher_priority` if that is set.
-
-        It is None if nothing was simulated, or if the pod has no way to a node: no higher priority,
-        no node in the dry run, and no preemption under way.
-        """
-        if self.higher_priority is not None:
-            return self.higher_priority.outcome
-        may_evict = self._gets_node or self.nomination_under_way or not self.has_pending_pod
-        return self.outcome if may_evict else None
-
-    @property
-    def nomination_under_way(self) -> Nomination | None:
-        """The pod's nomination, if it waits for the pods that it has preempted to stop."""
-        return self.nomination if self.nomination and self.nomination.victims else None
-
-    @property
-    def may_need_priority(self) -> bool:
-        """Whether the pod gets no node, and it makes sense to try a higher priority."""
-        is_unknown = self.not_checked or self.undecided_by or self.error or not self.enabled
-        return not (
-            self.winners or self.nominated or self.held or self.nomination_under_way or is_unknown
-        )
-
-    @property
-    def victims(self) -> tuple[EvictedPod, ...]:
-        """The victims of the dry run for one pod, at `higher_priority` if that is set."""
-        return self.higher_priority.evicted if self.higher_priority else self.evicted
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
@@ -246,7 +135,7 @@ class PreemptReport(PodReport, kw_only=True):
             return self._verdict_without_pending_pod(self.recorded_victims)
         if verdict := self._verdict_without_dry_run():
             return verdict
-        return self._verdict_with_node() if self._gets_node else self._verdict_without_node()
+        return self._verdict_with_node() if self.gets_node else self._verdict_without_node()
 
     @property
     def _subject(self) -> str:
@@ -290,10 +179,10 @@ class PreemptReport(PodReport, kw_only=True):
             return f"No: preemption cannot help {self._subject}, as {self.diagnosis}."
         if self.not_checked:
             return f"Not known: some rules for {self._subject} could not be checked."
-        nomination = self.nomination_under_way
+        nomination = self.nomination if self.is_under_way else None
         # `fits_after` says whether the pod fits its nominated node once the victims are gone. If it
         # does not, but the dry run finds a node, the verdict comes from the dry run instead.
-        if nomination is not None and (nomination.fits_after or not self._gets_node):
+        if nomination is not None and (nomination.fits_after or not self.gets_node):
             count = len(nomination.victims)
             pods = format_count(count, "pod")
             has_preempted = f"{self._subject} has preempted {pods} on {nomination.node}"
@@ -421,19 +310,6 @@ class PreemptReport(PodReport, kw_only=True):
             for victim in victims
         )
 
-    def criteria_values(self, candidate: RankedCandidate) -> tuple[str, ...]:
-        """Return a candidate's value for each of the `CRITERIA_HEADERS`."""
-        violations = str(candidate.violations) if self.budgets_read else "not known"
-        priority_sum = sum(victim.pod.priority for victim in candidate.victims)
-        numbers = candidate.highest_priority, len(candidate.victims), priority_sum
-        return violations, *map(str, numbers), candidate.started or "not known"
-
-    @property
-    def obstacle_is_diagnosis(self) -> bool:
-        """Whether evictions fail for the same reason that `diagnosis` gives for the Pending pod."""
-        has_other_obstacle = self.needs_system_class or self.partner or self.too_small
-        return self.no_priority_helps and not has_other_obstacle
-
     def _describe_obstacle(self) -> str:
         """Return why preemption does not help, such as "no pod on n1 has a lower priority".
 
@@ -456,30 +332,11 @@ class PreemptReport(PodReport, kw_only=True):
             return f"no pod {where} has a lower priority"
         return self.diagnosis
 
-    @property
-    def dry_run_result(self) -> str:
-        """What the dry run finds for the one pod, such as "would evict 2 pods on n1"."""
-        if self.winners:
-            fits = "would fit" if self.on_node else "fits"
-            return f"{fits} {join_best_node_names(self.winners)} without preemption"
-        if not self.nominated:
-            return "would fit no node, even with preemption"
-        pods = format_count(len(self.candidates[0].victims), "pod")
-        return f"would evict {pods} on {join_best_node_names(self.nominated)}"
-
     @published
     def story(self) -> tuple[str, ...]:
         """The rows as plain lines, with some on the victims."""
         victims = (replace(row, label=Label.PREEMPTION) for row in self.victim_rows)
         return tuple(row.statement.text for row in in_label_order((*victims, *self.rows)))
-
-    @property
-    def dry_run_budgets(self) -> tuple[str, ...]:
-        """The disruption budgets that the evictions for one pod break."""
-        if self.higher_priority is not None:
-            return self.higher_priority.budgets_violated
-        victims = self.candidates[0].victims if self.candidates else ()
-        return tuple(sorted({key for victim in victims for key in victim.budgets_violated}))
 
     def dry_run_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on the nodes that were tried, and on why evictions do not help there."""

@@ -12,7 +12,8 @@ from kschedx.output.render.html.markup import Markup, tag
 from kschedx.output.render.html.page import page, paragraphs, render_omitted_count, section, table
 from kschedx.output.reports.candidates import RankedCandidate
 from kschedx.output.reports.cards.preempt import preempt_card
-from kschedx.output.reports.preempt import COMPARISON_HEADING, CRITERIA_HEADERS, PreemptReport
+from kschedx.output.reports.preempt import PreemptReport
+from kschedx.output.reports.preempt_dry_run import COMPARISON_HEADING, CRITERIA_HEADERS
 
 _MAX_CANDIDATES: Final = 200
 _MAX_VICTIMS: Final = 50

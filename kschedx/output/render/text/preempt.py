@@ -12,7 +12,8 @@ from kschedx.diagnosis.forecasts.if_pods_leave import Victim
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Page, Style, new_table, write_omitted_count, write_rows
 from kschedx.output.reports.cards.preempt import preempt_card
-from kschedx.output.reports.preempt import COMPARISON_HEADING, CRITERIA_HEADERS, PreemptReport
+from kschedx.output.reports.preempt import PreemptReport
+from kschedx.output.reports.preempt_dry_run import COMPARISON_HEADING, CRITERIA_HEADERS
 
 _MAX_CANDIDATES: Final = 8
 _MAX_VICTIMS: Final = 12

@@ -59,7 +59,7 @@ def _tone(report: PreemptReport) -> Tone:
         return Tone.WAITS
     if report.solved:  # the evictions may still leave other workloads short of pods
         return Tone.WAITS if report.left_short else Tone.RIGHT
-    is_undecided = report.not_checked or report.undecided_by or report.nomination_under_way
+    is_undecided = report.not_checked or report.undecided_by or report.is_under_way
     return Tone.WAITS if is_undecided or report.helps_only_some else Tone.WRONG
 
 
