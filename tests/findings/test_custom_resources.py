@@ -490,9 +490,9 @@ def test_the_verdict_is_the_same_without_the_resource_in_the_snapshot(found, kin
 def test_fix_that_takes_a_change_back_names_the_resource_of_an_unowned_stateful_set(run):
     cluster = [*NODES, zalando("3"), *operators.zalando("x", "3", "a", "b", "c")]
 
-    fix = Screen.of(run(cluster, [zalando("5")]).out).fixes[0]
+    fixes = Screen.of(run(cluster, [zalando("5")], "--details").out).fixes
 
-    assert "from 5 to 3" in fix.action
+    (fix,) = (fix for fix in fixes if "from 5 to 3" in fix.action)
     assert "postgresql x" in fix.rows["In git"]
 
 
