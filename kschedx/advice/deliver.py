@@ -1,7 +1,6 @@
 """Works out the final steps of a fix, through whichever tool or operator owns the edited fields.
 
 The steps do not change afterwards, so those that are assessed and ranked are the printed ones.
-`FixScope` has the fix's pod and its cluster. Its `new` is true if the pod does not exist yet.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -6,7 +6,7 @@ If an operator manages the pod, the step is redirected to the operator's custom 
 
 `direct_to_source` is the entry point. In all functions, `operated` names a custom resource, with
 what kschedx knows about its kind in `owner_kind`. `owner_kind.parts` is empty if a kind has only
-one set.
+one set of pods.
 """
 
 from collections.abc import Iterator, Sequence

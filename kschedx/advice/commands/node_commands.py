@@ -1,8 +1,8 @@
 """Builds the commands with which a fix adds nodes, such as `az aks nodepool scale`.
 
 A fix describes new nodes as an `AddNode` edit: copies of an existing node. Depending on that node's
-pool, the command resizes the pool, raises its autoscaler's limits, or creates a new pool. `scope`
-holds the pending pod and its cluster, and a row is a labelled line of the answer.
+pool, the command resizes the pool, raises its autoscaler's limits, or creates a new pool. A row is
+a labelled line of the answer.
 
 `growth` has a pool's present limits, `minimum` and `maximum`, and the value that a limit needs for
 the new nodes, `limit`. `pool.kind` has the cloud's command templates. Of those, `sizes` prints the

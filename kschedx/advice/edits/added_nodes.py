@@ -2,8 +2,7 @@
 
 New nodes are modelled as copies of an existing node, with a few differences, such as another zone
 or more memory. `AddNode` puts such copies into the cluster for a simulation. It also words the fix
-as people would order it, such as "add 2 nodes to pool general" or "add a Windows node pool". The
-parameter `scope` holds the pending pod, the cluster, and the cluster's pools of nodes.
+as people would order it, such as "add 2 nodes to pool general" or "add a Windows node pool".
 
 A pool `is_labelled` if a label or an autoscaler names it, and not kschedx. Its `maximum` is that of
 Cluster Autoscaler, or None if none is known. An empty zone means that any zone will do.

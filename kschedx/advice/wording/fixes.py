@@ -2,8 +2,7 @@
 
 The action is one sentence, such as "Lower the cpu request of Deployment web". The rows below it
 have labels such as Result, Harm and Note. A fix consists of edits, and a step is the instruction
-for making one edit. `FixScope` is the context for the words: the pod, the cluster, and the
-namespace that names omit. Its `new` is true if the pod does not exist yet.
+for making one edit.
 """
 
 from collections.abc import Iterator

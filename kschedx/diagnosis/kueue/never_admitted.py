@@ -3,8 +3,7 @@
 Each class is one answer to "why is my Job still suspended?", such as "namespace ml has no
 LocalQueue gpu". Its `recognize` returns an instance if the diagnosis applies to the evidence, which
 holds kschedx's computation of what Kueue would decide. `reason`, `rows` and `outlook` then give the
-answer's headline, its labelled lines, and what happens if nobody acts. `is_permanent` marks a
-problem that stays until somebody changes the workload or its queue.
+answer's headline, its labelled lines, and what happens if nobody acts.
 """
 
 import enum

@@ -4,8 +4,7 @@ For example, a Job that asks for more GPUs than its ClusterQueue has would stay 
 This module builds the Workload object that Kueue would create for each job, and diagnoses it like a
 real one. A job that only has to wait for its turn is not reported.
 
-A diagnosis is `is_permanent` if the job waits until somebody changes it or its queue. The evidence
-has a `fit` if the job's pods were tried on the nodes.
+The evidence has a `fit` if the job's pods were tried on the nodes.
 """
 
 from collections.abc import Collection, Iterator, Sequence
