@@ -242,7 +242,7 @@ REMOVALS = {
     "left-to-moves": {f"{NODE_SEARCH}.LEFT_TO_MOVES": None},
     "only-moves-a-pod": {f"{IDLE_SEARCH}.UnusedRoom._only_moves_a_pod": lambda *_: False},
     "too-costly": {f"{NODE_SEARCH}.MAX_NODES_FOR_SAMPLING": 1000},
-    "does-not-help": {f"{SEARCH}._replayed": _accept_every_trial},
+    "does-not-help": {f"{SEARCH}._test_proposal": _accept_every_trial},
     "no-better": {
         f"{SEARCH}._is_pointless": lambda *_: False,
         f"{SEARCH}._is_redundant": lambda *_: False,

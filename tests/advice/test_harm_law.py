@@ -136,7 +136,7 @@ def test_law_fails_if_a_line_is_removed(items, command: str, kinds: set, tmp_pat
     # The verdict repeats the worst line of the table, or stands for it.
     rest = "nothing" + screen[screen.index("\n\n") :] if "assessment" in report else screen
     rest = re.sub(r"(?m)^ +Preemption +with a higher.*\n", "", rest)  # it may name a moved pod
-    rest = re.sub(r", but that moves [^:]*", "", rest)  # the verdict names the victim too
+    rest = re.sub(r"\S+ then stays\s+short", "", rest)  # the verdict names the victim too
     # The label stays, as the next row may share it.
     emptied = [rest] + [
         f"{rest[: line.end(1)]}nothing{rest[line.end() :]}"

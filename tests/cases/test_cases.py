@@ -119,6 +119,7 @@ def test_preempt_explains_that_budgets_decide_before_priorities(
     text = render_preempt(report, Style(100, details=True))
 
     short = Screen.of(render_preempt(report, Style(100)))
-    assert short.lacks(["w1"], {"Preemption": ["pod high", "no PodDisruptionBudget"]}) == []
+    assert short.victims["default/high"].startswith("1000 w1 ")
+    assert short.lacks([], {"Preemption": ["no PodDisruptionBudget"]}) == []
     assert "Decided by  fewest disruption budgets violated" in text
     golden(f"../cases/{case}/preempt.json", render_json(report))

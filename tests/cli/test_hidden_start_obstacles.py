@@ -100,9 +100,10 @@ def results_of_account_fixes(answer: Answer) -> list[bool]:
     return [MISSING not in fix.partition("(simulated)")[0] for fix in fixes]
 
 
-def test_fix_that_only_gets_the_pod_a_node_says_so(tmp_path: Path) -> None:
+def test_fix_for_the_account_also_creates_what_the_pod_needs_to_start(tmp_path: Path) -> None:
     answer = ask_about(tmp_path, refused_job(), "why", "job/report", "-n", "prod", "--details")
-    assert results_of_account_fixes(answer) == [False]
+    assert results_of_account_fixes(answer) == []
+    assert "create ServiceAccount runer, and create ConfigMap prod/tuning" in text_of(answer)
 
 
 def test_config_map_that_is_added_with_an_option_exists(tmp_path: Path) -> None:

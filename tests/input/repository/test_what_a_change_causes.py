@@ -141,8 +141,9 @@ def test_a_removed_kustomization_deletes_its_claim_as_its_policy_says(spec, is_d
     assert rules(*CHANGE) == ["claim-deleted" if is_deleted else "not-checked"]
 
 
-def with_claim(tag):
+def with_claim(tag, strategy=None):
     value = next(documents(deployment(), "")).value
+    value["spec"]["strategy"] = strategy or {"type": "RollingUpdate"}
     value["spec"]["template"]["spec"] = pod_spec(
         tag, {"persistentVolumeClaim": {"claimName": "data"}}
     )
@@ -151,7 +152,7 @@ def with_claim(tag):
 
 @pytest.mark.parametrize("age", ["existing", "new"])
 def test_the_summary_says_that_a_risk_is_uncertain_and_whether_it_is_new(age):
-    commit({"a.yaml": deployment() if age == "new" else with_claim(1)})
+    commit({"a.yaml": with_claim(1, {"type": "Recreate"}) if age == "new" else with_claim(1)})
     write({"a.yaml": with_claim(2)})
     message = report(*CHANGE)["message"]
     assert message.startswith(f"Passed with 1 {age} warning in")

@@ -2,6 +2,7 @@
 
 import json
 from functools import cache
+from itertools import dropwhile
 from typing import Any, Final
 from unittest import mock
 
@@ -53,7 +54,10 @@ def test_answer_begins_with_the_verdict_the_risks_and_the_rows(question: tuple[s
     card: Card = CARDS[question](report_of(question))
     rows = [(row.label, row.text) for row in card.rows if not row.is_detail]
 
-    statements = statements_of(question)
+    # The table of victims stands above the rows, as on the screen.
+    statements = list(
+        dropwhile(lambda each: each["proof"].startswith("/victimTable"), statements_of(question))
+    )
 
     assert json.loads(render_brief(report_of(question)))["answer"] == card.verdict
     risks = getattr(report_of(question), "assessment", Assessment()).risks
