@@ -25,7 +25,7 @@ _UNWRAPPED = re.compile(
 _VERBATIM = ("Run", "Check", "In git")
 _EMPTY = re.compile(r"(?i)correct (what|the cause)|solve the problem|repair that$")
 _NEEDS_NO_COMMAND = re.compile(
-    r"(?i)(or |to keep that from coming back, )?"
+    r"(?i)(or, for a lasting fix, |or )?"
     r"(wait|add (a|\d+) (worker )?nodes?\b|keep the old value)"
 )
 _PRINTS_KNOWN_FIELD = re.compile(

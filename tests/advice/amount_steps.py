@@ -104,10 +104,15 @@ def _claims(edit: ShrinkClaimTemplate, scope: FixScope) -> Iterator[Edit]:
 
 @one_step_less.register
 def _priority(edit: RaisePriority, scope: FixScope) -> Iterator[Edit]:
-    """An existing class has the next lower one as its step, and a new class the next value."""
+    """An existing class has the next lower one as its step.
+
+    A new class has a round value, which outranks no more than `least`. Its step is just below that.
+    """
     classes = scope.cluster.snapshot.all(PriorityClass).values()
     lower = sorted((each.value, each.name) for each in classes if each.value < edit.priority)
-    for value, name in lower[-1:] if edit.priority_class else [(edit.priority - 1, "")]:
+    for value, name in (
+        lower[-1:] if edit.priority_class else [((edit.least or edit.priority) - 1, "")]
+    ):
         if value >= (scope.pod.spec.priority or 0):
             yield replace(edit, priority=value, priority_class=name)
 

@@ -28,7 +28,7 @@ REASONS = {
     "a pasted command must lose no data": r"delete the claim|.*create the claim again",
     "there is nothing to do": r"wait|create no new pods|keep the old value",
 }
-_BEFORE = "or |also |to keep that from coming back, "
+_BEFORE = "or, for a lasting fix, |or |also "
 _KNOWN = re.compile(f"({_BEFORE})?({'|'.join(REASONS.values())})", re.IGNORECASE)
 
 

@@ -76,7 +76,7 @@ def test_added_rule_is_traced_and_not_fixed_in_the_template(rule: str) -> None:
     }
     assert parts_of(answer).lacks(values) == []
     can_preempt = rule in ("anti-affinity", "host port 80", "nodeSelector for pool")
-    assert template_changes(answer) == ["use a new PriorityClass of value 1"] * can_preempt
+    assert template_changes(answer) == ["use a new PriorityClass of value 1000"] * can_preempt
 
 
 @pytest.mark.parametrize("rule", ADDED)

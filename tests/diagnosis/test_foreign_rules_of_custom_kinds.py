@@ -94,7 +94,7 @@ def test_term_of_argo_rollouts_is_traced_to_its_setting() -> None:
         "The controller adds it for the setting antiAffinity."
     )
     assert answer.fixes.items[0].text.startswith("Make the antiAffinity preferred")
-    assert template_changes(answer) == ["use a new PriorityClass of value 1"]
+    assert template_changes(answer) == ["use a new PriorityClass of value 1000"]
     assert answer.fixes.items[-1].is_detail  # with that priority, its rollout never ends
 
 
