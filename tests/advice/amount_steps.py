@@ -110,9 +110,8 @@ def _priority(edit: RaisePriority, scope: FixScope) -> Iterator[Edit]:
     """
     classes = scope.cluster.snapshot.all(PriorityClass).values()
     lower = sorted((each.value, each.name) for each in classes if each.value < edit.priority)
-    for value, name in (
-        lower[-1:] if edit.priority_class else [((edit.least or edit.priority) - 1, "")]
-    ):
+    least = edit.least or edit.priority
+    for value, name in lower[-1:] if edit.priority_class else [(least - 1, "")]:
         if value >= (scope.pod.spec.priority or 0):
             yield replace(edit, priority=value, priority_class=name)
 

@@ -10,11 +10,6 @@ from tests.judges.databases.generate import KINDS
 from tests.judges.operators.record import read
 
 FOLDER = Path(__file__).parents[1] / "fixtures" / "conformance" / "databases"
-OUTDATED = {"zalando": [("zalando-c-2", "these commands are no longer printed")]}
-"""Its recorded fix lowers a request to the most that fits, and kschedx proposes the earlier value.
-
-Its upgrade is still compared. Record it again with tests.judges.databases.
-"""
 
 
 def test_exactly_the_judged_operators_count_as_compared():
@@ -30,7 +25,7 @@ def test_upgrades_end_as_with_the_real_operator(operator, tmp_path):
 
     assert [
         (record["id"], said) for record in records for said in differences(record, tmp_path)
-    ] == OUTDATED.get(operator, [])
+    ] == []
     assert all(any(key in record for record in records) for key in ("fixed", "rolled_back"))
 
 

@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 
 from kschedx.base.errors import KschedxError
+from kschedx.input.files.settings_file import read_value
 from kschedx.model.api.convert import BOOLEAN_WORDS
 from kschedx.model.snapshot.yaml_values import (
     MAX_DEPTH,
     Scalar,
     documents,
-    read_value,
     resolve_scalar,
 )
 from tests.input.files.scalars import SCALARS
