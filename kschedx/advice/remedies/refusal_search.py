@@ -27,6 +27,7 @@ from kschedx.advice.edits.edit import (
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.put_parts_back import PutPartsBack
 from kschedx.advice.edits.resources import LowerRequest
+from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas, SetStrategy
 from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
@@ -302,7 +303,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
             if self._outcome(()):  # a simulation is possible
                 edits = minimize_amounts(proposed.edits, self._is_admitted)
         edits = tuple(map(self._with_spare_quota, edits))
-
+        edits = with_whole_resizes(edits, self._cluster, self._pod)
         fix = self._with_all_victims(self._tested(edits or proposed.edits))
         self._has_lower_request |= LowerRequest.code in fix.codes
         has_second_step = not set(fix.codes) <= {edit.code for edit in first_step}

@@ -8,6 +8,8 @@ import pytest
 
 from kschedx.advice.edits.edit import apply_all
 from kschedx.advice.wording import fixes as wording_module
+from tests.advice.cards import why
+from tests.advice.objects import quota
 from tests.questions import ask
 from tests.replay.autoscalers.cloud_clusters import ZONE, aws, azure, gke, pod, status
 from tests.replay.simulate.clusters import deployment
@@ -127,3 +129,16 @@ def test_placeholder_for_the_size_gives_the_simulated_nodes(resizes):
     _, grown = apply_all(fix.edits, scope.pod, scope.cluster)
     assert "the most nodes in one zone, plus 1." in fix.steps[0].look_for
     assert set(zones_of(grown).values()) == {3}
+
+
+def test_nodes_that_come_with_a_higher_quota_are_counted_for_the_whole_pool():
+    nodes, _ = gke((1, 1, 1))
+    busy = deployment("api", "3", *(each["metadata"]["name"] for each in nodes))
+    web, *others = deployment("web", "3")
+    web["spec"]["replicas"] = 1
+
+    card = why([*nodes, *busy, web, *others, quota({"requests.cpu": "9"})])
+
+    (action,) = (fix.action for fix in card.shown if "add-node" in fix.codes)
+    assert "dd 3 nodes" in action
+    assert "ResourceQuota" in action

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
-from kschedx.base.words import MAX_NAMES_LISTED, inflect, join_all
+from kschedx.base.words import MAX_NAMES_LISTED, inflect, join_all, join_few_names
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.rows.row import Label, Row, in_label_order
@@ -39,7 +39,9 @@ def _referring_to_table(fix: Fix, report: PreemptReport) -> Fix:
     if not (repeated and isinstance(fix.edits[0], RaisePriority) and repeated <= set(fix.notes)):
         return fix
     pods = inflect(len(report.victim_table.pods), "pod", "pods")
-    reference = Row(Label.HARM, f"evicts the {pods} in the table above", is_computed=True)
+    owners = dict.fromkeys(line.workload.key for line in report.victim_table.pods)
+    text = f"evicts the {pods} in the table above ({join_few_names(list(owners))})"
+    reference = Row(Label.HARM, text, is_computed=True)
     rows = (reference if row in repeated else row for row in fix.notes)
     return replace(fix, notes=tuple(dict.fromkeys(rows)))
 
