@@ -75,7 +75,12 @@ def test_the_applications_of_a_set(name):
         (LIST | {"selector": {"matchLabels": {"a": "b"}}}, {}, "generators.selector"),
         ({"matrix": {"generators": [LIST, {"clusters": {}}]}}, {}, "generators.clusters"),
         ({}, {}, "a generator is empty"),
-        (LIST, {"name": "{{ .name | slugify }}"}, "helm cannot evaluate its template"),
+        pytest.param(
+            LIST,
+            {"name": "{{ .name | slugify }}"},
+            "helm cannot evaluate its template",
+            marks=needs_programs,
+        ),
         (
             LIST,
             {"name": "{{ .name | lower }}-{{ .absent }}"},
