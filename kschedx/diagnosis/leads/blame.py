@@ -27,11 +27,7 @@ from kschedx.model.cluster.clock import format_age
 from kschedx.model.cluster.nodes.daemon_pods import all_tolerations, why_excluded
 from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.model.cluster.startup.start_progress import StartProgress
-from kschedx.model.cluster.status.health import (
-    IS_PENDING,
-    fault_of,
-    missing_machines,
-)
+from kschedx.model.cluster.status.health import FaultKind, fault_of, missing_machines
 from kschedx.model.cluster.status.needs import DUTIES, RETRY_SECONDS, NeedKind
 from kschedx.model.cluster.status.programs import Program
 from kschedx.model.cluster.views.node_view import NodeView
@@ -250,7 +246,7 @@ def _lead_about_broken_pod(
     if isinstance(followed, str):  # "circle": that pod is already being investigated
         return replace(lead_with_row(row), code=CIRCLE, in_headline=False)
     # A state such as "cannot pull its image" says enough, but "is Pending" calls for a reason.
-    adds_reason = fault.state == IS_PENDING and followed.is_sure
+    adds_reason = fault.kind is FaultKind.PENDING and followed.is_sure
     if adds_reason:
         row = _cause_row(f"{subject} is Pending", followed.lead)
     lead = _with_diagnosis_behind(lead_with_row(row), followed, in_headline=adds_reason)

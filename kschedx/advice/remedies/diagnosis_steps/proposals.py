@@ -46,11 +46,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.nodes.daemon_pods import why_excluded
-from kschedx.model.cluster.status.health import (
-    LOST_SANDBOX,
-    OUT_OF_MEMORY,
-    fault_of,
-)
+from kschedx.model.cluster.status.health import FaultKind, fault_of
 from kschedx.model.cluster.status.needs import Need, NeedKind
 from kschedx.model.cluster.status.programs import Program
 from kschedx.model.cluster.wording.command_line import (
@@ -86,10 +82,12 @@ _RESTART_KUBELET: Final = CommandLine.of(
 )
 _NAMESPACE_NAME_LABEL: Final = "kubernetes.io/metadata.name"
 _REPAIR_ACTIONS: Final = {
-    OUT_OF_MEMORY: "Give {} a higher memory limit, as it was OOMKilled",
-    LOST_SANDBOX: "Check the container runtime of {1}, as {0} gets no sandbox there either",
+    FaultKind.OUT_OF_MEMORY: "Give {} a higher memory limit, as it was OOMKilled",
+    FaultKind.LOST_SANDBOX: (
+        "Check the container runtime of {1}, as {0} gets no sandbox there either"
+    ),
 }
-"""The instruction for a known state of an actor's pod, formatted with (actor's name, node)."""
+"""The instruction for a known fault of an actor's pod, formatted with (actor's name, node)."""
 
 
 class Proposals(Record, dict=True):
@@ -330,12 +328,9 @@ def _repair_pod_step(actor_name: str, pod: Pod, facts: LeadFacts) -> ManualStep:
     """Return the step for an actor whose pod is Pending or not Ready."""
     fault = fault_of(pod, facts.evidence.cluster)
     if fault is not None and (fault.container or not pod.pending):
-        action = _REPAIR_ACTIONS.get(fault.state, "Repair {}").format(
-            actor_name, pod.spec.node_name
-        )
-        diff = (
-            higher_memory_limit_diff(pod, fault.container) if fault.state == OUT_OF_MEMORY else None
-        )
+        action = _REPAIR_ACTIONS.get(fault.kind, "Repair {}").format(actor_name, pod.spec.node_name)
+        lacks_memory = fault.kind is FaultKind.OUT_OF_MEMORY
+        diff = higher_memory_limit_diff(pod, fault.container) if lacks_memory else None
         log = Check(log_command(pod, fault.container), "the last error")
         return ManualStep(action, diff=diff).with_check(log)
 

@@ -37,7 +37,7 @@ from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.status.health import OUT_OF_MEMORY, fault_of
+from kschedx.model.cluster.status.health import FaultKind, fault_of
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
@@ -173,7 +173,7 @@ def _repair_step(pods: Sequence[LivePod], cluster: ClusterView) -> ManualStep:
         return step.with_check(_events_check(first_pod))
 
     step = replace(step, is_guess=True)  # so that any simulated fix is listed first
-    if fault.state == OUT_OF_MEMORY:
+    if fault.kind is FaultKind.OUT_OF_MEMORY:
         action = f"{action}, with a higher memory limit for {fault.container}"
         step = replace(
             step, action=action, diff=higher_memory_limit_diff(first_pod.pod, fault.container)

@@ -38,7 +38,7 @@ from kschedx.model.cluster.nodes.daemon_pods import (
 )
 from kschedx.model.cluster.nodes.held_nodes import held_nodes
 from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
-from kschedx.model.cluster.status.health import CRASHED_ONCE, Fault, fault_of
+from kschedx.model.cluster.status.health import Fault, FaultKind, fault_of
 from kschedx.model.cluster.status.needs import Need, NeedKind
 from kschedx.model.cluster.workloads import workload_progress as progress
 from kschedx.model.cluster.workloads.budgets import format_budget_limit
@@ -327,7 +327,8 @@ class PodsNotReady(WorkloadDiagnosis):
         count = len(self.pods)
         pods = format_count(count, "new pod" if self.in_rollout else "pod")
         all_keep_crashing = all(
-            fault.container and fault.state != CRASHED_ONCE for _, fault in self.faults(evidence)
+            fault.container and fault.kind is not FaultKind.CRASHED_ONCE
+            for _, fault in self.faults(evidence)
         )
         if all_keep_crashing:
             return f"{pods} {inflect(count, 'keeps crashing', 'keep crashing')}"

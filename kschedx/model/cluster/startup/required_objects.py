@@ -17,6 +17,7 @@ In a snapshot, `rewritten` has the objects that the change writes or deletes, `r
 """
 
 from collections.abc import Container, Iterator
+from enum import Enum
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
@@ -45,18 +46,26 @@ from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
 
-# The templates of the messages. They also serve to tell the cases apart.
-_DELETED: Final = "it needs {}, which the change deletes"
-_ABSENT: Final = "it needs {}, which does not exist"
-_MAY_BE_REMOVED: Final = "it needs {}, which the change may remove"
-_NOT_KNOWN: Final = "it needs {}, and it is not known whether that exists"
-_NOT_MADE_YET: Final = "it needs {}, which exists only if a Job or a controller makes it"
-_BINARY: Final = "it needs {} for a variable, which cannot use a key of binaryData"
 _ROOT_CA: Final = RequiredObject("ConfigMap", "kube-root-ca.crt", "ca.crt")
 """The ConfigMap that every namespace has, with its only key.
 
 Upstream: pkg/controller/certificates/rootcacertpublisher.
 """
+
+
+class _Lack(Enum):
+    """The way in which an object or a key is missing or in doubt, with the clause for it."""
+
+    DELETED = "it needs {}, which the change deletes"
+    ABSENT = "it needs {}, which does not exist"
+    MAY_BE_REMOVED = "it needs {}, which the change may remove"
+    NOT_KNOWN = "it needs {}, and it is not known whether that exists"
+    NOT_MADE_YET = "it needs {}, which exists only if a Job or a controller makes it"
+    BINARY = "it needs {} for a variable, which cannot use a key of binaryData"
+
+    @property
+    def is_certain(self) -> bool:
+        return self in (_Lack.DELETED, _Lack.ABSENT, _Lack.BINARY)
 
 
 class RequiredObjects(Record, dict=True):
@@ -83,18 +92,20 @@ class RequiredObjects(Record, dict=True):
             problem = self._find_problem(wanted)
             if problem is None:
                 continue
-            missing, message = problem
-            is_certain = message in (_DELETED, _ABSENT, _BINARY) and not wanted.may_be_needless
-            lacks_only_key = missing.key and message == _ABSENT
+            missing, lack = problem
+            is_certain = lack.is_certain and not wanted.may_be_needless
+            lacks_only_key = missing.key and lack is _Lack.ABSENT
             written = self.cluster.contents_of(missing.kind, self.source.namespace, missing.name)
             yield StartObstacle(
-                message.format(missing),
+                lack.value.format(missing),
                 NeedKind.OBJECT,
                 is_certain,
                 requirement=missing,
-                is_unread=message == _NOT_KNOWN,
+                is_unread=lack is _Lack.NOT_KNOWN,
                 keys=self._compare_keys(missing.without_key) if lacks_only_key else None,
-                is_key_left_out=bool(missing.key and written and message in (_ABSENT, _DELETED)),
+                is_key_left_out=bool(
+                    missing.key and written and lack in (_Lack.ABSENT, _Lack.DELETED)
+                ),
             )
 
     def _compare_keys(self, target: RequiredObject) -> KeyMismatch | None:
@@ -137,20 +148,20 @@ class RequiredObjects(Record, dict=True):
             if account := self.cluster.get(ServiceAccount, key):
                 yield from requirements_of(account, self.cluster) or ()
 
-    def _find_problem(self, wanted: RequiredObject) -> tuple[RequiredObject, str] | None:
-        """Return the object or key that is missing or in doubt, with the template of the message.
+    def _find_problem(self, wanted: RequiredObject) -> tuple[RequiredObject, _Lack] | None:
+        """Return the object or key that is missing or in doubt, with the way in which it is.
 
         Return None if `wanted` exists, or is assumed to.
         """
         if wanted.without_key == _ROOT_CA.without_key:
-            return None if wanted.key in ("", _ROOT_CA.key) else (wanted, _ABSENT)
+            return None if wanted.key in ("", _ROOT_CA.key) else (wanted, _Lack.ABSENT)
         # What the change has left of the object; None if the change does not touch it.
         written = self.cluster.contents_of(wanted.kind, self.source.namespace, wanted.name)
         if wanted.key and self._is_binary_variable(wanted, written):
-            return wanted, _BINARY
+            return wanted, _Lack.BINARY
         if written is not None:
             if not written.exists:
-                return wanted.without_key, _DELETED
+                return wanted.without_key, _Lack.DELETED
             # An object that `is_assumed`, such as an operator's, counts as having every key.
             if not wanted.key or written.keys.get(wanted.key) or written.is_assumed:
                 return None
@@ -169,7 +180,7 @@ class RequiredObjects(Record, dict=True):
 
     def _problem_after_write(
         self, wanted: RequiredObject, written: ConfigContents, *, is_gone: bool
-    ) -> tuple[RequiredObject, str] | None:
+    ) -> tuple[RequiredObject, _Lack] | None:
         """Like `_find_problem`, for a key of an object that the change writes without that key.
 
         `is_gone` is true if the written object certainly lacks the key, and false if the write may
@@ -177,13 +188,13 @@ class RequiredObjects(Record, dict=True):
         """
         existed = not written.is_new and self._is_in_use(wanted)
         if is_gone:
-            return wanted, _DELETED if existed else _ABSENT
+            return wanted, _Lack.DELETED if existed else _Lack.ABSENT
         if written.keys and self._was_read_without(wanted):
             return self._problem_in_input(wanted)
         if existed:
-            return wanted, _MAY_BE_REMOVED
+            return wanted, _Lack.MAY_BE_REMOVED
         # An object that is written without any data is probably filled in later.
-        return wanted, _NOT_KNOWN if written.keys else _NOT_MADE_YET
+        return wanted, _Lack.NOT_KNOWN if written.keys else _Lack.NOT_MADE_YET
 
     def _was_read_without(self, wanted: RequiredObject) -> bool:
         """Return whether `--read-keys` found that the key did not exist before the change."""
@@ -203,7 +214,7 @@ class RequiredObjects(Record, dict=True):
         settings = start_settings_of(self.source, self.cluster)
         return settings is not None and wanted in settings.setup.variables
 
-    def _problem_in_input(self, wanted: RequiredObject) -> tuple[RequiredObject, str] | None:
+    def _problem_in_input(self, wanted: RequiredObject) -> tuple[RequiredObject, _Lack] | None:
         """Like `_find_problem`, but judged only by what a dump or `--read-keys` shows."""
         cluster = self.cluster
         namespace = self.source.namespace
@@ -215,11 +226,17 @@ class RequiredObjects(Record, dict=True):
         is_read = address in cluster.read_keys or cluster.has_listed(wanted.kind, namespace)
         if keys is None and not is_read:
             if wanted.without_key in self._missing_before_change:
-                return wanted.without_key, _ABSENT
-            return wanted, _ABSENT if wanted in self._missing_before_change else _NOT_KNOWN
+                return wanted.without_key, _Lack.ABSENT
+            return (
+                wanted,
+                _Lack.ABSENT if wanted in self._missing_before_change else _Lack.NOT_KNOWN,
+            )
         lacking = wanted.without_key if keys is None else wanted
         # A Job or an operator that the change starts may still create the object.
-        return lacking, _NOT_MADE_YET if namespace in cluster.may_gain_objects else _ABSENT
+        return (
+            lacking,
+            _Lack.NOT_MADE_YET if namespace in cluster.may_gain_objects else _Lack.ABSENT,
+        )
 
     def _is_in_use(self, wanted: RequiredObject) -> bool:
         """Return whether the workload before the change, or any Ready pod, required `wanted`."""
@@ -404,4 +421,4 @@ def deleted_account_obstacles(
     # Kubernetes recreates the account "default".
     was_there = name != "default" and (key in created or before.get(ServiceAccount, key))
     if was_there and not cluster.get(ServiceAccount, key):
-        yield StartObstacle(_DELETED.format(f"ServiceAccount {name}"), NeedKind.OBJECT)
+        yield StartObstacle(_Lack.DELETED.value.format(f"ServiceAccount {name}"), NeedKind.OBJECT)

@@ -5,6 +5,7 @@ A pod often waits for something else that is broken, such as a CSI driver's pod 
 """
 
 from collections.abc import Iterator
+from enum import Enum, auto
 from typing import Final
 
 from kschedx.base.record import Record
@@ -33,11 +34,17 @@ A leader renews its Lease every few seconds. This leaves time for an election an
 _RECOVERY_SECONDS: Final = 600
 """A container that has run this long has recovered. The kubelet then resets its backoff too."""
 
-# The values of `Fault.state` that other modules test for.
-CRASHED_ONCE: Final = "has crashed"
-IS_PENDING: Final = "is Pending"
-OUT_OF_MEMORY: Final = "runs out of memory"
-LOST_SANDBOX: Final = "cannot start again"
+
+class FaultKind(Enum):
+    """The faults of a pod that get a diagnosis or a fix of their own."""
+
+    OTHER = auto()
+    PENDING = auto()
+    """The pod is Pending, and none of its containers shows why."""
+    CRASHED_ONCE = auto()
+    OUT_OF_MEMORY = auto()
+    LOST_SANDBOX = auto()
+    """The pod ran before, and gets no new sandbox."""
 
 
 class Fault(Record):
@@ -54,6 +61,7 @@ class Fault(Record):
     """The object and field that show the fault."""
     container: str = ""
     """The container that crashes, if there is one."""
+    kind: FaultKind = FaultKind.OTHER
 
     def statement(self, subject: str) -> Statement:
         """Return `detail` as a full sentence about `subject`, such as "pod web-0"."""
@@ -145,13 +153,15 @@ def _pod_fault(pod: Pod, cluster: ClusterView) -> Fault | None:
     # This comes first, because the exit codes of such a pod's containers are older.
     if event := _find_sandbox_failure(pod, cluster.snapshot):
         detail = f"has the Warning {event.occurrences(cluster.calendar)}{event.quote_suffix}"
-        return Fault(LOST_SANDBOX, detail, event.source)
+        return Fault("cannot start again", detail, event.source, kind=FaultKind.LOST_SANDBOX)
     for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
         if fault := _container_fault(pod, status, cluster):
             return fault
-    if pod.terminal or pod.pending:
-        state = "has failed" if pod.terminal else IS_PENDING
-        return Fault(state, state, Origin.of(pod, "status.phase"))
+    if pod.terminal:
+        return Fault("has failed", "has failed", Origin.of(pod, "status.phase"))
+    if pod.pending:
+        source = Origin.of(pod, "status.phase")
+        return Fault("is Pending", "is Pending", source, kind=FaultKind.PENDING)
     node = cluster.snapshot.get(Node, pod.spec.node_name)
     if node is not None and node.readiness == "Unknown":
         detail = "is not Ready, and its node does not report"
@@ -190,7 +200,7 @@ def _container_fault(pod: Pod, status: ContainerStatus, cluster: ClusterView) ->
     if not in_crash_loop and not _has_just_crashed(pod, status, last_exit, age):
         return None
 
-    state = _describe_crash(pod, status, in_crash_loop=in_crash_loop)
+    kind, state = _classify_crash(pod, status, in_crash_loop=in_crash_loop)
     detail = "is in CrashLoopBackOff" if in_crash_loop else state
     if status.restart_count:
         detail = f"has restarted {format_count(status.restart_count, 'time')}"
@@ -199,21 +209,23 @@ def _container_fault(pod: Pod, status: ContainerStatus, cluster: ClusterView) ->
         limit = spec.resources.limits.get(MEMORY) if spec else None
         at_limit = f" at its limit of {limit}" if limit else ""
         detail += f", and was OOMKilled{ago}{at_limit}"
-        return Fault(OUT_OF_MEMORY, detail, source, status.name)
+        return Fault("runs out of memory", detail, source, status.name, FaultKind.OUT_OF_MEMORY)
     if last_exit is not None:
         last_time = f"last{ago} " if status.restart_count else ""
         quote = ReportedMessage.of(last_exit.reason, last_exit.message).quote_suffix
         detail += f", {last_time}with exit code {last_exit.exit_code}{quote}"
-    return Fault(state, detail, source, status.name)
+    return Fault(state, detail, source, status.name, kind)
 
 
-def _describe_crash(pod: Pod, status: ContainerStatus, *, in_crash_loop: bool) -> str:
-    """Return the `Fault.state` for a container that has crashed."""
+def _classify_crash(
+    pod: Pod, status: ContainerStatus, *, in_crash_loop: bool
+) -> tuple[FaultKind, str]:
+    """Return the `Fault.kind` and the `Fault.state` for a container that has crashed."""
     if pod.terminal:
-        return "has failed"
+        return FaultKind.OTHER, "has failed"
     if in_crash_loop or status.restart_count > 1:
-        return "keeps crashing"
-    return CRASHED_ONCE
+        return FaultKind.OTHER, "keeps crashing"
+    return FaultKind.CRASHED_ONCE, "has crashed"
 
 
 def _has_just_crashed(
