@@ -103,14 +103,15 @@ def unaccounted_files(
 def unrendered_templates(
     repository: Repository, roots: Sequence[RenderedRoot], renderer: Renderer
 ) -> Iterator[SkippedInput]:
-    """Yield each changed template of a chart whose change the given values switch off."""
+    """Yield each changed template of a chart whose change the given values may switch off."""
     if repository.base is None:
         return
-    for template in switched_off_templates(repository.base, roots, renderer):
-        if not repository.is_excluded(template.path):
-            shown_path = repository.display_path(template.path)
-            source = Source(shown_path, template.line, 1)
-            yield SkippedInput("file", "", shown_path, source, template.why, template.remedy)
+    for template in switched_off_templates(
+        repository.base, roots, renderer, repository.is_excluded
+    ):
+        shown_path = repository.display_path(template.path)
+        source = Source(shown_path, template.line, 1)
+        yield SkippedInput("file", "", shown_path, source, template.why, template.remedy)
 
 
 def _is_for_tests(tree: Tree, path: str) -> bool:

@@ -8,7 +8,7 @@ with other values then shows which of them switches it on.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from difflib import SequenceMatcher
 from itertools import accumulate
 from typing import Final, NamedTuple
@@ -18,10 +18,11 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
 from kschedx.input.repository.builds import first_mapping, merge_values
 from kschedx.input.repository.charts import VALUES_FILE
+from kschedx.input.repository.git import Commit
 from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.rendering import Renderer, Rendering
 from kschedx.input.repository.repository import RenderedRoot
-from kschedx.input.repository.tree import File, Tree, content_of
+from kschedx.input.repository.tree import File, content_of
 from kschedx.model.snapshot.custom_resources import value_at
 
 _TEMPLATE: Final = lazy_compile(r"((?:charts/[^/]+/)*)templates/(?!tests?/|NOTES\.txt).*")
@@ -37,15 +38,18 @@ _PROBE_MESSAGE: Final = lazy_compile(r"kschedx-probe-(\d+)")
 _ANY_VALUE: Final = "{x}"
 """An argument of --set, a list with one item, with which `if`, `with` and `range` all run."""
 _MAX_PROBES: Final = 30
-"""How often a template is rendered with probes, before the rest of its changes count as run."""
+"""How often a template is rendered with probes, before its other changes are not checked."""
 _MAX_TEMPLATES: Final = 20
-"""How many changed templates are probed. Of the others, only those without output are reported."""
+"""How many templates with changes in blocks are probed. The others are not checked.
+
+As many templates without output are probed for the values that switch them on.
+"""
 _MAX_SWITCHES: Final = 4
 """How many values are tried one by one, to find the one that switches a line on."""
 
 
 class SwitchedOffTemplate(Record):
-    """A template whose change no check has seen."""
+    """A template whose change no check is known to have seen."""
 
     path: str
     line: int
@@ -79,6 +83,9 @@ class _Template(Record):
     @property
     def file(self) -> File:
         return self.build.chart.files[self.path_in_chart]
+
+    def line_at(self, offset: int) -> int:
+        return self.file.content[:offset].count(b"\n") + 1
 
     def first_reached(
         self, offsets: Collection[int], renderer: Renderer, settings: Sequence[str] = ()
@@ -127,9 +134,12 @@ class _Template(Record):
 
 
 def switched_off_templates(
-    base: Tree, roots: Sequence[RenderedRoot], renderer: Renderer
+    base: Commit,
+    roots: Sequence[RenderedRoot],
+    renderer: Renderer,
+    is_excluded: Callable[[str], bool],
 ) -> Iterator[SwitchedOffTemplate]:
-    """Yield each changed template that renders nothing, or has changed lines that are not run."""
+    """Yield each changed template that renders nothing, or has changed lines not known to run."""
     renderings = [version for root in roots for version in (root.new, root.old) if version]
     outputs = (output for rendering in renderings for output in rendering.outputs.values())
     with_output = {item.source.file for output in outputs for item in output.items if item.source}
@@ -137,23 +147,27 @@ def switched_off_templates(
     for root in roots:
         for template in _rendered_templates(root.new):
             uses.setdefault(template.file.origin, []).append(template)
-    changed = (
-        path for path in sorted(uses) if content_of(base, path) != uses[path][0].file.content
-    )
-    for number, path in enumerate(changed):
-        content = uses[path][0].file.content
-        may_probe = number < _MAX_TEMPLATES
+    if not uses:
+        return
+    probed = 0
+    without_output = 0
+    for path in base.changed_files(lambda path: path in uses and not is_excluded(path)):
+        template = uses[path][0]
+        content = template.file.content
         # Helm renders no file whose name begins with an underscore. Others include its parts.
         if path not in with_output and not path.rpartition("/")[2].startswith("_"):
-            what = "it has changed, but renders nothing"
-            offset = _start_of_object(content)
-        else:
-            what = "a changed line is not rendered"
-            old = content_of(base, path)
-            offset = _first_change_not_run(old, uses[path], renderer) if may_probe else None
-        if offset is not None:
-            switches = _switches_that_reach(uses[path][0], offset, renderer) if may_probe else []
-            yield _describe(path, content[:offset].count(b"\n") + 1, what, switches)
+            if (offset := _start_of_object(content)) is not None:
+                without_output += 1
+                may_probe = without_output <= _MAX_TEMPLATES
+                switches = _switches_that_reach(template, offset, renderer) if may_probe else []
+                yield _describe(template, offset, "it has changed, but renders nothing", switches)
+        elif offsets := _changes_in_blocks(content_of(base, path), content):
+            probed += 1
+            if probed > _MAX_TEMPLATES:
+                limit = f"only {_MAX_TEMPLATES} templates are tested"
+                yield _untested(template, min(offsets), limit)
+            elif found := _first_change_not_run(offsets, uses[path], renderer):
+                yield found
 
 
 def _rendered_templates(rendering: Rendering) -> Iterator[_Template]:
@@ -175,28 +189,48 @@ def _start_of_object(content: bytes) -> int | None:
     return next((action.start() for action in calls), None)
 
 
-def _first_change_not_run(old: bytes, uses: Sequence[_Template], renderer: Renderer) -> int | None:
-    """Return the position of a template's first change that no rendering runs; None if none."""
-    content = uses[0].file.content
+def _changes_in_blocks(old: bytes, new: bytes) -> set[int]:
+    """Return the position in `new` of the first change in each block. Other lines always run."""
     # The lines of one block run together, so one probe stands for them.
     offset_by_block: dict[int, int] = {}
-    for offset in _changed_offsets(old, content):
-        if blocks := _blocks_around(content, offset):
+    for offset in _changed_offsets(old, new):
+        if blocks := _blocks_around(new, offset):
             offset_by_block.setdefault(blocks[-1].start, offset)
-    unreached = set(offset_by_block.values())
+    return set(offset_by_block.values())
+
+
+def _first_change_not_run(
+    offsets: Collection[int], uses: Sequence[_Template], renderer: Renderer
+) -> SwitchedOffTemplate | None:
+    """Return the report on the first of `offsets` that no use is seen to run; None if all run."""
+    unreached = set(offsets)
     remaining_uses = list(uses)
     for _ in range(_MAX_PROBES):
-        if not unreached or not remaining_uses:
-            return min(unreached, default=None)
         reached = remaining_uses[0].first_reached(unreached, renderer)
         if reached is None:
             del remaining_uses[0]
         else:
             unreached.discard(reached)
-    return None
+        if not unreached:
+            return None
+        if not remaining_uses:
+            offset = min(unreached)
+            switches = _switches_that_reach(uses[0], offset, renderer)
+            return _describe(uses[0], offset, "a changed line is not rendered", switches)
+    limit = f"a template is tested with only {_MAX_PROBES} renderings"
+    return _untested(uses[0], min(unreached), limit)
 
 
-def _describe(path: str, line: int, what: str, switches: Sequence[_Switch]) -> SwitchedOffTemplate:
+def _untested(template: _Template, offset: int, limit: str) -> SwitchedOffTemplate:
+    """Return the report on a changed line for which `limit` has left no probe."""
+    why = f"these values may switch off a changed line, and {limit}"
+    remedy = "check a smaller change, or fewer releases at once"
+    return SwitchedOffTemplate(template.file.origin, template.line_at(offset), why, remedy)
+
+
+def _describe(
+    template: _Template, offset: int, what: str, switches: Sequence[_Switch]
+) -> SwitchedOffTemplate:
     """Return the report on a template. `switches` switch it on; they are empty if not known."""
     conditions = [
         f"{name} is {'set' if value == _ANY_VALUE else value}" for name, value in switches
@@ -208,7 +242,8 @@ def _describe(path: str, line: int, what: str, switches: Sequence[_Switch]) -> S
         if are_booleans
         else "--values FILE that switches it on"
     )
-    return SwitchedOffTemplate(path, line, why, f"name only its chart, with {option}")
+    remedy = f"name only its chart, with {option}"
+    return SwitchedOffTemplate(template.file.origin, template.line_at(offset), why, remedy)
 
 
 def _switches_that_reach(template: _Template, offset: int, renderer: Renderer) -> list[_Switch]:

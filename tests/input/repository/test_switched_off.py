@@ -2,6 +2,7 @@
 
 import pytest
 
+from kschedx.input.repository import switched_off
 from tests.input.repository.trees import (
     TEMPLATE,
     VALUES,
@@ -123,6 +124,72 @@ def test_new_block_that_is_switched_off_is_not_hidden_by_one_that_runs(condition
     [(_, message)] = findings(*SINCE)
 
     assert message.endswith(f"a changed line is not rendered unless {ending}")
+
+
+def settings_with(name, *conditions):
+    """Return a ConfigMap with one key in a block for each condition, and one outside of them."""
+    keys = (only_if(test, f"  key{number}: before\n") for number, test in enumerate(conditions))
+    return SETTINGS.replace("before", name) + "data:\n  always: before\n" + "".join(keys)
+
+
+def change_all(texts):
+    templates = {f"templates/{name}.yaml": text for name, text in texts.items()}
+    commit(chart("app", **{"values.yaml": VALUES + SWITCHES}, **templates))
+    write({f"app/{path}": text.replace("before", "after") for path, text in templates.items()})
+
+
+RUNS, IS_OFF = "if .Values.external", "if .Values.backup.enabled"
+
+
+def test_template_beyond_the_limit_is_not_checked():
+    running = {f"a{number}": settings_with(f"a{number}", RUNS) for number in range(20)}
+    change_all(running | {"last": settings_with("last", IS_OFF), "plain": settings_with("plain")})
+
+    [(rule, message)] = findings(*SINCE)
+
+    assert rule == "not-checked"
+    assert message.endswith(
+        "last.yaml is not checked: these values may switch off a changed line, "
+        "and only 20 templates are tested"
+    )
+
+
+def test_line_beyond_the_limit_of_renderings_is_not_checked():
+    text = settings_with("many", *[RUNS] * 30, IS_OFF)
+    change_all({"many": text})
+
+    [finding] = report(*SINCE)["findings"]
+
+    assert finding["rule"] == "not-checked"
+    assert finding["message"].endswith("a template is tested with only 30 renderings")
+    assert finding["place"]["line"] == text.splitlines().index("  key30: before") + 1
+
+
+def test_change_that_needs_exactly_the_limits_is_ok(monkeypatch):
+    monkeypatch.setattr(switched_off, "_MAX_TEMPLATES", 1)
+    monkeypatch.setattr(switched_off, "_MAX_PROBES", 2)
+    change_all({"a": settings_with("a"), "b": settings_with("b", RUNS, RUNS)})
+
+    assert check(*SINCE).out.startswith("OK: ")
+
+
+def test_excluded_template_does_not_use_up_the_limit(monkeypatch):
+    monkeypatch.setattr(switched_off, "_MAX_TEMPLATES", 1)
+    change_all({name: settings_with(name, IS_OFF) for name in "ab"})
+
+    [(_, message)] = findings(*SINCE, "--exclude", "app/templates/a.yaml")
+
+    assert message.endswith(
+        "b.yaml is not checked: a changed line is not rendered unless backup.enabled is true"
+    )
+
+
+def test_template_that_is_checked_out_with_other_line_ends_has_not_changed():
+    text = only_if(IS_OFF)
+    commit(chart("app", **{"values.yaml": VALUES + SWITCHES, "templates/extra.yaml": text}))
+    write({"app/templates/extra.yaml": text.replace("\n", "\r\n")})
+
+    assert findings(*SINCE) == []
 
 
 def test_new_test_of_the_values_is_ok():
