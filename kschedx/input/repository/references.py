@@ -24,7 +24,7 @@ from kschedx.input.repository.application_sets import Expansion
 from kschedx.input.repository.builds import Item, mapping_or_empty, strings_in
 from kschedx.input.repository.charts import chart_folders, local_chart
 from kschedx.input.repository.context import BuildTools, Context
-from kschedx.input.repository.flux_sources import FLUX_SYSTEM_SOURCE
+from kschedx.input.repository.flux_sources import FLUX_SYSTEM_SOURCE, referenced_name
 from kschedx.input.repository.git import repository_name
 from kschedx.input.repository.go_templates import ACTION, Parameters
 from kschedx.input.repository.kustomize_collector import files_of_kustomization
@@ -50,8 +50,9 @@ def references_of(item: Item, tree: Tree, tools: BuildTools) -> list[str]:
         return _to_patterns(_paths_of_application_set(spec, tree, tools))
     # An Application's paths are added in the last line. A Flux object has none of those fields.
     flux_folders = [] if item.name.kind == "Application" else declared_folders(spec)
-    source_names = text_at(spec, "sourceRef.name"), text_at(spec, "chart.spec.sourceRef.name")
-    if {FLUX_SYSTEM_SOURCE, *tools.local_sources.given}.isdisjoint(source_names):
+    source_ref = mapping_or_empty(spec.get("sourceRef") or value_at(spec, "chart.spec.sourceRef"))
+    source = referenced_name(item, source_ref)
+    if source.name != FLUX_SYSTEM_SOURCE and not tools.local_sources.has(source):
         # The source may be another repository, and the path "." exists in every repository.
         flux_folders = [path for path in flux_folders if path != ROOT]
     values_files = strings_in(value_at(spec, "chart.spec.valuesFiles")) if flux_folders else []

@@ -17,8 +17,10 @@ from tests.input.repository.trees import (
     findings,
     flux_kustomization,
     git,
+    helm_release,
     lines_at_fault,
     needs_programs,
+    parts,
     report,
     resource,
     write,
@@ -107,6 +109,24 @@ def test_source_of_another_namespace_is_not_the_checkout():
     commit(team_repository())
 
     assert "never-starts" not in rules(*ALL, "--local-source", "other/team", "--skip-other-files")
+
+
+@pytest.mark.parametrize("source", [TEAM, {"kind": "GitRepository", "name": "team"}])
+@pytest.mark.parametrize(
+    ("form", "state"),
+    [("team", "not-checked"), ("{namespace}/team", "not-checked"), ("other/team", "checked")],
+)
+def test_chart_at_the_root_is_not_judged_by_defaults_if_a_release_deploys_it(source, form, state):
+    unknown_values = [{"kind": "Secret", "name": "elsewhere"}]
+    release = helm_release("web", ".", source, valuesFrom=unknown_values)
+    files = {path.removeprefix("app/"): text for path, text in chart("app").items()}
+    commit(files | {"deploy/release.yaml": release})
+    write({"../web.yaml": deployment()})
+    name = form.format(namespace=source.get("namespace", "prod"))
+
+    states = parts(*ALL, "../web.yaml", "--local-source", name)
+
+    assert states["Helm chart ."] == state
 
 
 def test_setting_names_the_source():
