@@ -20,6 +20,7 @@ from typing import Any, Final, NamedTuple
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.input.files.gitops_objects import GITOPS_KINDS
 from kschedx.input.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.input.files.sources import to_utf_8
 from kschedx.input.files.unrendered import declares_builds
@@ -94,6 +95,11 @@ class Item(Record, dict=True):
     @property
     def group(self) -> str:
         return text_at(self.value, "apiVersion").rpartition("/")[0]
+
+    @property
+    def is_declaration(self) -> bool:
+        """Whether it is an object with which Argo CD or Flux deploys something."""
+        return (self.group, self.name.kind) in GITOPS_KINDS
 
     @property
     def spec(self) -> dict[str, Any]:

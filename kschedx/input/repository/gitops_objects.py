@@ -13,7 +13,7 @@ from kschedx.base.record import replace
 from kschedx.input.files.gitops_objects import GitOpsObject
 from kschedx.input.repository.application_sets import ApplicationSet
 from kschedx.input.repository.builds import Item, Name
-from kschedx.input.repository.rendering import BUILDS_BY_DECLARATION_KIND, BuildOutput, Rendering
+from kschedx.input.repository.rendering import BuildOutput, Rendering
 from kschedx.input.repository.repository import Repository
 from kschedx.input.repository.tree import ROOT, content_of
 from kschedx.input.repository.unknown_values import has_only_defaults
@@ -76,8 +76,7 @@ def _objects_of_build(
 
 
 def _can_be_validated(item: Item) -> bool:
-    is_declaration = (item.group, item.name.kind) in BUILDS_BY_DECLARATION_KIND
-    return is_declaration and item.is_known
+    return item.is_declaration and item.is_known
 
 
 def _is_output_final(name: Name, rendering: Rendering, repository: Repository) -> bool:

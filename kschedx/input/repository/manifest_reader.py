@@ -21,6 +21,7 @@ from typing import Final
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, printable
+from kschedx.input.files.gitops_objects import GITOPS_KINDS
 from kschedx.input.files.manifest import Manifest, ManifestKey
 from kschedx.input.files.manifest_builder import (
     DECRYPT_IT_YOURSELF,
@@ -48,7 +49,7 @@ from kschedx.input.repository.problems import (
     RenderError,
     SetupError,
 )
-from kschedx.input.repository.rendering import BUILDS_BY_DECLARATION_KIND, BuildOutput, Rendering
+from kschedx.input.repository.rendering import BuildOutput, Rendering
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE, FOLDER
 from kschedx.input.repository.tree import ROOT
@@ -375,17 +376,16 @@ class ManifestReader:
         """Yield each rendered object that can be checked, and add the others to `problems`."""
         for build, item in items:
             source = self.with_shown_path(item.source or build.source)
-            # An object such as a HelmRelease has a build of its own, which is checked in its place.
-            is_declaration = (item.group, item.name.kind) in BUILDS_BY_DECLARATION_KIND
             # `doubt` says why the object may be deployed differently. If it `is_known`, it is
             # checked in spite of that, and only a part of it is reported as not checked.
-            if item.doubt and (item.is_known or not is_declaration):
+            if item.doubt and (item.is_known or not item.is_declaration):
                 kind = f"part of {item.name.kind}" if item.is_known else item.name.kind
                 # Only a variable of Flux leaves a doubt about an object that is known.
                 remedy = _DEFINE_VARIABLE if item.is_known else RENDER_IT_YOURSELF
                 name = item.name._replace(kind=kind)
                 problems.append(SkippedInput(*name, source, item.doubt, remedy))
-            if is_declaration or not item.is_known:
+            # An object such as a HelmRelease has a build of its own, which is checked in its place.
+            if item.is_declaration or not item.is_known:
                 continue
             text = as_json(item.value)
             if "sops" in item.value:  # encrypted, which is worth a report only if it makes pods
@@ -444,7 +444,7 @@ def _followed_declarations(builds: Sequence[tuple[Rendering, Name]]) -> set[Name
 
 def _is_followed(group: str, name: Name, followed: Collection[Name]) -> bool:
     """Return whether a custom resource was turned into builds, which are checked in its place."""
-    if (group, name.kind) not in BUILDS_BY_DECLARATION_KIND:
+    if (group, name.kind) not in GITOPS_KINDS:
         return False
     # As it is written, the object may state no namespace.
     return name in followed or name._replace(namespace="") in followed

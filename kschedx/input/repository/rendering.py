@@ -43,15 +43,13 @@ from kschedx.input.repository.unknown_values import has_only_defaults, with_one_
 from kschedx.model.snapshot.custom_resources import mappings_in_list
 from kschedx.model.snapshot.snapshot import Source
 
-BUILDS_BY_DECLARATION_KIND: Final[
-    Mapping[tuple[str, str], Callable[[Item, Source, Context], list[Build]]]
-] = {
-    ("argoproj.io", "Application"): argo_cd.builds_of_application,
-    ("argoproj.io", "ApplicationSet"): application_sets.builds_of_application_set,
-    ("helm.toolkit.fluxcd.io", "HelmRelease"): flux_releases.builds_of_helm_release,
-    ("kustomize.toolkit.fluxcd.io", "Kustomization"): flux.builds_of_kustomization,
+BUILDS_BY_DECLARATION_KIND: Final[Mapping[str, Callable[[Item, Source, Context], list[Build]]]] = {
+    "Application": argo_cd.builds_of_application,
+    "ApplicationSet": application_sets.builds_of_application_set,
+    "HelmRelease": flux_releases.builds_of_helm_release,
+    "Kustomization": flux.builds_of_kustomization,
 }
-"""The functions that turn an object into builds, by its API group and kind."""
+"""The functions that turn a declaration into builds. GITOPS_KINDS says what a declaration is."""
 _VALUE_KINDS: Final = ("ConfigMap", "Secret")
 """The kinds from which a declaration can take values or variables."""
 _REFERABLE_KINDS: Final = (
@@ -196,7 +194,7 @@ class Rendering:
                 for name in _lookup_names(item):
                     key = item.name.kind, name
                     self._referable_objects.setdefault(key, []).append((build.name, item))
-                if (item.group, item.name.kind) in BUILDS_BY_DECLARATION_KIND:
+                if item.is_declaration:
                     self._add_declaration(Declaration(item, build.name))
 
     def _excuse_failure_from_empty_default(self, build: Build, output: BuildOutput) -> BuildOutput:
@@ -292,7 +290,7 @@ class Rendering:
         try:
             self._require_renderable(name, item, source)
             context = Context(self.tree, tools, partial(self._find_object, providers), notes.append)
-            builds = BUILDS_BY_DECLARATION_KIND[item.group, item.name.kind](item, source, context)
+            builds = BUILDS_BY_DECLARATION_KIND[item.name.kind](item, source, context)
         except NotRenderedError as error:
             # With --base-ref, these files show whether the user's change affects the declaration.
             is_watched = tools.has_base and not isinstance(error, ExcludedError)

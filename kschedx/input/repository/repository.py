@@ -41,7 +41,6 @@ from kschedx.input.repository.local_sources import LocalSources
 from kschedx.input.repository.problems import NotRenderedError, SetupError
 from kschedx.input.repository.references import references_of, references_of_template, refers_to
 from kschedx.input.repository.rendering import (
-    BUILDS_BY_DECLARATION_KIND,
     BuildOutput,
     Renderer,
     Rendering,
@@ -421,7 +420,7 @@ class Repository:
                 name = f"the template {self.display_path(path)}"
                 yield _Referrer(name, path, references_of_template(content_of(self.tree, path)))
             for item in items:
-                if (item.group, item.name.kind) in BUILDS_BY_DECLARATION_KIND:
+                if item.is_declaration:
                     yield _Referrer(str(item.name), path, references_of(item, self.tree, tools))
 
     def _unread_changes(self, tools: BuildTools) -> list[str] | None:

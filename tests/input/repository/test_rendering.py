@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from kschedx.input.files.gitops_objects import GITOPS_KINDS
+from kschedx.input.repository.rendering import BUILDS_BY_DECLARATION_KIND
 from tests.input.repository.trees import (
     TEMPLATE,
     URL,
@@ -348,3 +350,7 @@ def test_the_formats_for_ci_point_at_the_values():
     assert out.startswith("::error col=5,file=prod.yaml,line=3,")
     assert "In git: change prod.yaml:3" in out
     assert Path("prod.yaml").read_text() == as_yaml(memory("512Gi"))
+
+
+def test_each_kind_of_declaration_has_its_own_function_for_builds():
+    assert sorted(kind for _, kind in GITOPS_KINDS) == sorted(BUILDS_BY_DECLARATION_KIND)
