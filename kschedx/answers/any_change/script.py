@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
-from kschedx.answers.nodes.drain import DrainPlan, drain_report, drain_with_fixes
+from kschedx.answers.nodes.drain import DrainPlan, DrainReporter
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.rollouts.upgrade import (
@@ -83,10 +83,8 @@ def try_script(
         waits = any(isinstance(command, WaitFor) for command in commands)
         if outcome is ChangeOutcome.COMPLETES and not (waits or result.effects):
             outcome = ChangeOutcome.NO_EFFECT
-    reporter = RolloutReporter(result, setup, options) if result.rollouts else None
-    rollout = reporter.report() if reporter else None
-    plan = DrainPlan(timing=options.timing, fixes=options.fixes)
-    drain = drain_report(result, setup, plan) if result.drain else None
+    rollout = RolloutReporter(result, setup, options) if result.rollouts else None
+    drain = DrainReporter(result, setup, DrainPlan(timing=options.timing)) if result.drain else None
     broken = broken_workloads(result, run)
     sentences = (
         _describe_gains(result, {workload.workload for workload in broken}),
@@ -95,45 +93,51 @@ def try_script(
         describe_raised_maximum(result, run),
     )
 
-    report = ScriptReport(
-        scheduler=setup.scheduler.name,
-        version_assumed=setup.version_assumed,
-        assessment=assessment,
-        prediction=_prediction(result, run),
-        outcome=outcome,
-        cause=(main_summary(result) or Summary()).cause or assessment.reason,
-        rows=card_rows_with_grace_periods(result, *setup.doubt_rows(snapshot)),
-        outlook=" ".join(filter(None, sentences)),
-        effects=result.effects,
-        assumptions=(describe_timing(options.timing), _AT_ONCE),
-        search=result.search,
-        commands=tuple(_report_command(command, run.ends) for command in commands),
-        undone=tuple(risk.message for risk in assessment.risks if risk.code is RiskCode.UNDONE),
-        already_broken=broken,
-        rollout=rollout,
-        drain=drain,
-        error=error,
-    )
+    prediction = _prediction(result, run)
+    tried_commands = tuple(_report_command(command, run.ends) for command in commands)
+
+    def build_report(fixes: ChangeFixes | None) -> ScriptReport:
+        fix_rows = (*fixes.rows, *filter(None, [fixes.later_obstacle])) if fixes else ()
+        return ScriptReport(
+            scheduler=setup.scheduler.name,
+            version_assumed=setup.version_assumed,
+            assessment=assessment,
+            prediction=prediction,
+            outcome=outcome,
+            cause=(main_summary(result) or Summary()).cause or assessment.reason,
+            rows=card_rows_with_grace_periods(result, *setup.doubt_rows(snapshot), *fix_rows),
+            outlook=" ".join(filter(None, sentences)),
+            effects=result.effects,
+            assumptions=(describe_timing(options.timing), _AT_ONCE),
+            search=result.search,
+            commands=tried_commands,
+            undone=tuple(risk.message for risk in assessment.risks if risk.code is RiskCode.UNDONE),
+            already_broken=broken,
+            blamed=fixes.blamed if fixes else (),
+            fixes=fixes.items if fixes else (),
+            rejected_fixes=fixes.rejected if fixes else (),
+            rollout=rollout.report(fixes) if rollout else None,
+            drain=drain.report(fixes) if drain else None,
+            error=error,
+        )
+
+    report = build_report(fixes=None)
     if not options.fixes:
         return report
     on_settled(report, Settled.VERDICT if assessment.issues else Settled.ROWS)
-    fixes = ChangeFixes()
-    # A doubt is something that could not be checked. It may have a fix if it names objects.
-    if assessment.risks or any(doubt.objects for doubt in assessment.doubts):
-        # The import is local, so that a harmless script does not pay for loading the search.
-        from kschedx.advice.searches.script import script_fixes
+    return build_report(_search_fixes(result, run, wants_all=options.all_fixes))
 
-        fixes = script_fixes(result, run, wants_all=options.all_fixes)
-    fix_rows = *fixes.rows, *filter(None, [fixes.later_obstacle])
-    return replace(
-        report,
-        rows=card_rows_with_grace_periods(result, *setup.doubt_rows(snapshot), *fix_rows),
-        blamed=fixes.blamed,
-        fixes=fixes.items,
-        rejected_fixes=fixes.rejected,
-        rollout=reporter.report(fixes) if reporter else None,
-        drain=drain and drain_with_fixes(drain, result, fixes),
-    )
+
+def _search_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool) -> ChangeFixes:
+    """Return the fixes for the script; none if it has nothing to fix."""
+    assessment = result.assessment
+    # A doubt is something that could not be checked. It may have a fix if it names objects.
+    if not (assessment.risks or any(doubt.objects for doubt in assessment.doubts)):
+        return ChangeFixes()
+    # The import is local, so that a harmless script does not pay for loading the search.
+    from kschedx.advice.searches.script import script_fixes
+
+    return script_fixes(result, run, wants_all=wants_all)
 
 
 def _first_refusal(run: SimulatedScript) -> KschedxError | None:

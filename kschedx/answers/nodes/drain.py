@@ -17,13 +17,13 @@ from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.question.targets import find_node
 from kschedx.answers.rollouts.upgrade import describe_timing
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record, field, replace
+from kschedx.base.record import Record, cached_property, field
 from kschedx.base.words import OnProgress, format_count, join_names, no_progress
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods
 from kschedx.changes.detection.if_harmless import answer_outlook
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.scenarios.drain.analysis import created_pods
+from kschedx.changes.scenarios.drain.analysis import DrainAnalysis, created_pods
 from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
@@ -32,6 +32,8 @@ from kschedx.changes.scenarios.drain.maintenance import (
     SimulatedMaintenance,
 )
 from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
+from kschedx.changes.scenarios.drain.report import DrainRun
+from kschedx.changes.scenarios.drain.variants import Blockers
 from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks
 from kschedx.model.api.node import Node
 from kschedx.model.api.selectors import EXISTS, Selector
@@ -47,6 +49,7 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.rows.row import Row
 
 
 class DrainPlan(Record):
@@ -92,80 +95,119 @@ def simulate_drain(
         return assess(maintenance)
 
     result = assess_with_pod_metrics(assess_in, snapshot, setup)
-    report = drain_report(result, setup, plan)
+    reporter = DrainReporter(result, setup, plan)
+    report = reporter.report()
     if not plan.fixes:
         return report
     plan.on_settled(report, Settled.ROWS)
-    return drain_with_fixes(report, result, search_change_fixes(result, wants_all=True))
+    return reporter.report(search_change_fixes(result, wants_all=True))
 
 
-def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainReport:
-    """Return the report, still without fixes, for a simulated change that includes a drain."""
-    analysis = result.drain
-    summary = result.drain_summary
-    assert analysis is not None
-    simulated = analysis.worst
-    worst = analysis.run
-    blockers = analysis.blockers
-    best_run = analysis.compared_runs.best
-    maintenance = simulated.maintenance
-    nodes = maintenance.nodes
-    outcome = analysis.outcome
+class DrainReporter(Record, dict=True):
+    """Writes the report on the worst simulated run of the drain in `result`.
 
-    # The real drain counts as begun if the node at which the simulation stops is cordoned already.
-    # If the simulation stops at none, all nodes must be cordoned.
+    A terminal gets the report twice, before and after the search for fixes. So the parts that take
+    further simulations or replays are cached.
+    """
+
+    result: ChangeResult
+    setup: Setup
+    plan: DrainPlan
+
+    def report(self, fixes: ChangeFixes | None = None) -> DrainReport:
+        """Return the report. `fixes` is None if they have not been searched for."""
+        result = self.result
+        analysis = self._analysis
+        summary = result.drain_summary
+        simulated = analysis.worst
+        blockers = analysis.blockers  # None unless the drain is stuck
+        replacement = self.plan.replacement
+        # For a stuck drain without a fix, the report suggests flags, or else says where to look.
+        hint = ""
+        check = None
+        if fixes and blockers:
+            hint = _suggest_missing_flags(blockers, fixes)
+            if not hint:
+                check = fixes.with_check_if_empty(stuck_drain_check(blockers.with_options)).check
+        return DrainReport(
+            assessment=result.assessment,
+            prediction=analysis.prediction,
+            cause=summary.cause or result.assessment.reason,
+            symptom=summary.symptom,
+            effects=result.effects,
+            place=summary.stuck_workload,
+            has_begun=_has_begun(simulated),
+            rows=self._rows,
+            outlook=f"{self._outlook} {hint}" if hint else self._outlook,
+            scheduler=self.setup.scheduler.name,
+            version_assumed=self.setup.version_assumed,
+            nodes=tuple(simulated.maintenance.nodes),
+            pools=analysis.pools,
+            upgrade=_describe_replacement(replacement) if replacement is not None else "",
+            outcome=analysis.outcome,
+            worst=analysis.run,
+            best=self._best_run,
+            search=result.search,
+            assumptions=self._assumptions,
+            blocking_budgets=tuple(sorted(blockers.pod_by_budget if blockers else ())),
+            operators=simulated.operators.names,
+            fixes=fixes.items if fixes else (),
+            rejected_fixes=fixes.rejected if fixes and not hint else (),
+            avoid=fixes.avoid if fixes and blockers else (),
+            searched=check is not None,
+            check=check or (),
+        )
+
+    @property
+    def _analysis(self) -> DrainAnalysis:
+        assert self.result.drain is not None
+        return self.result.drain
+
+    @cached_property
+    def _rows(self) -> tuple[Row, ...]:
+        snapshot = self._analysis.worst.maintenance.snapshot
+        return card_rows_with_grace_periods(self.result, *self.setup.doubt_rows(snapshot))
+
+    @cached_property
+    def _outlook(self) -> str:
+        return answer_outlook(self.result)
+
+    @cached_property
+    def _best_run(self) -> DrainRun | None:
+        best = self._analysis.compared_runs.best
+        return None if best is None else describe_drain(best)
+
+    @cached_property
+    def _assumptions(self) -> tuple[str, ...]:
+        return tuple(_describe_assumptions(self.plan, self._analysis.worst))
+
+
+def _has_begun(simulated: SimulatedMaintenance) -> bool:
+    """Return whether the real drain has begun.
+
+    It has if the node at which the simulation stops is cordoned already. If the simulation stops at
+    none, all nodes must be cordoned.
+    """
+    nodes = simulated.maintenance.nodes
     decisive_nodes = [name for name in nodes if name == simulated.stopped_at] or nodes
-    uncordoned_nodes = not_cordoned(decisive_nodes, maintenance.cluster)
-    return DrainReport(
-        assessment=result.assessment,
-        prediction=analysis.prediction,
-        cause=summary.cause or result.assessment.reason,
-        symptom=summary.symptom,
-        effects=result.effects,
-        place=summary.stuck_workload,
-        has_begun=not uncordoned_nodes,
-        rows=card_rows_with_grace_periods(result, *setup.doubt_rows(maintenance.snapshot)),
-        outlook=answer_outlook(result),
-        scheduler=setup.scheduler.name,
-        version_assumed=setup.version_assumed,
-        nodes=tuple(nodes),
-        pools=analysis.pools,
-        upgrade=_describe_replacement(plan.replacement) if plan.replacement is not None else "",
-        outcome=outcome,
-        worst=worst,
-        best=None if best_run is None else describe_drain(best_run),
-        search=result.search,
-        assumptions=tuple(_assumptions(plan, simulated)),
-        blocking_budgets=tuple(sorted(blockers.pod_by_budget if blockers else ())),
-        operators=simulated.operators.names,
-    )
+    return not not_cordoned(decisive_nodes, simulated.maintenance.cluster)
 
 
-def drain_with_fixes(report: DrainReport, result: ChangeResult, fixes: ChangeFixes) -> DrainReport:
-    """Return the report with the fixes. If a stuck drain has none, say where to look instead."""
-    blockers = result.drain.blockers if result.drain else None
-    if blockers is None:  # The drain is not stuck.
-        return replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected)
-    # kubectl refuses some pods unless it gets a flag such as --force. Suggest a simulation with
-    # the missing flags, unless there is a fix, or the flags alone would do. They do if one of the
-    # fixes that work but are harmful (`avoid`) has only one edit.
+def _suggest_missing_flags(blockers: Blockers, fixes: ChangeFixes) -> str:
+    """Return a sentence that suggests a simulation with the flags that kubectl asks for.
+
+    kubectl refuses some pods unless it gets a flag such as --force. The result is empty if no flag
+    is missing, if there is a fix, or if the flags alone would do.
+    """
     blocked_pods = blockers.stuck.blocked
-    flags_suffice = any(len(fix.edits) == 1 for fix in fixes.avoid)
     missing_flags = sorted(
         {NEEDED_OPTION[blocked.why] for blocked in blocked_pods if blocked.why in NEEDED_OPTION}
     )
-    if missing_flags and not (fixes.items or flags_suffice):
-        hint = f"To see what happens then, add {' '.join(missing_flags)} to this command."
-        return replace(report, outlook=f"{report.outlook} {hint}", avoid=fixes.avoid)
-    check = fixes.with_check_if_empty(stuck_drain_check(blockers.with_options)).check
-    return replace(
-        report,
-        fixes=fixes.items,
-        rejected_fixes=fixes.rejected,
-        avoid=fixes.avoid,
-        searched=True,
-        check=check,
-    )
+    # The flags alone do if one of the fixes that work but are harmful has only one edit.
+    flags_suffice = any(len(fix.edits) == 1 for fix in fixes.avoid)
+    if not missing_flags or fixes.items or flags_suffice:
+        return ""
+    return f"To see what happens then, add {' '.join(missing_flags)} to this command."
 
 
 def selected_nodes(snapshot: Snapshot, selector: Selector) -> tuple[str, ...]:
@@ -208,7 +250,7 @@ def _describe_replacement(replacement: NodeReplacement) -> str:
     return ", ".join(phrases)
 
 
-def _assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[str]:
+def _describe_assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[str]:
     """Yield a sentence for each thing that the simulation assumes and cannot know."""
     yield describe_timing(simulated.maintenance.timing)
     if plan.replacement is not None:

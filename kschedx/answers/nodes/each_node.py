@@ -73,14 +73,16 @@ class CaseRunner(Record, dict=True):
         results = self._simulate_cases(cases, "drains")
         # These are flags such as --ignore-daemonsets, without which kubectl refuses a node.
         flags = sorted({flag for result in results for flag in result.missing_flags})
-        report = self._build_report(results, "drain")
-        report = replace(
-            report,
-            prediction=summarize_drains(report.workloads, results, flags),
+        workloads = worst_by_workload(results)
+        build_report = partial(
+            self._report_builder(results, "drain"),
+            prediction=summarize_drains(workloads, results, flags),
             missing_flags=tuple(flags),
-            leading_verdict=leading_verdict(report.workloads, results) if flags else None,
+            leading_verdict=leading_verdict(workloads, results) if flags else None,
         )
-        return self._add_causes_and_fixes(report, cases, with_fixes=plan.fixes)
+        preview = build_report(workloads=workloads)
+        self.on_settled(preview, Settled.ROWS)
+        return build_report(workloads=self._explain_worst(preview, cases, with_fixes=plan.fixes))
 
     def simulate_failures(self, each: str | None, plan: FailurePlan) -> NodeCaseList:
         """Simulate the failure of each node, or of each group of nodes with the same label value.
@@ -102,11 +104,15 @@ class CaseRunner(Record, dict=True):
             for value, nodes in sorted(self._nodes_by_label_value(label).items()):
                 cases.append(Case(value, tuple(nodes), fail(nodes, plan), topology_word(label)))
         results = self._simulate_cases(cases, "failures")
-        report = self._build_report(results, "loss")
-        report = replace(
-            report, prediction=summarize_failures(report.workloads, results), label=label or ""
+        workloads = worst_by_workload(results)
+        build_report = partial(
+            self._report_builder(results, "loss"),
+            prediction=summarize_failures(workloads, results),
+            label=label or "",
         )
-        return self._add_causes_and_fixes(report, cases, with_fixes=plan.fixes)
+        preview = build_report(workloads=workloads)
+        self.on_settled(preview, Settled.ROWS)
+        return build_report(workloads=self._explain_worst(preview, cases, with_fixes=plan.fixes))
 
     @cached_property
     def _control_plane(self) -> ControlPlane:
@@ -165,10 +171,14 @@ class CaseRunner(Record, dict=True):
         self.on_progress(progress_label, len(cases), len(cases))
         return results
 
-    def _build_report(self, results: Sequence[SimulatedCase], noun: str) -> NodeCaseList:
-        """Return the report on all cases. `noun` is the word for one case: "drain" or "loss"."""
+    def _report_builder(self, results: Sequence[SimulatedCase], noun: str) -> partial[NodeCaseList]:
+        """Return the report's constructor, with the fields that drains and failures share.
+
+        `noun` is the word for one case: "drain" or "loss".
+        """
         cases = _worst_first([result.report for result in results])
-        return NodeCaseList(
+        return partial(
+            NodeCaseList,
             scheduler=self.setup.scheduler.name,
             version_assumed=self.setup.version_assumed,
             outcome=cases[0].outcome,
@@ -177,18 +187,16 @@ class CaseRunner(Record, dict=True):
             outlook=closing_sentences(results, noun),
             effects=worst_per_workload(effect for case in cases for effect in case.effects),
             cases=tuple(cases),
-            workloads=worst_by_workload(results),
             noun=noun,
         )
 
-    def _add_causes_and_fixes(
-        self, report: NodeCaseList, cases: Sequence[Case], *, with_fixes: bool
-    ) -> NodeCaseList:
-        """Add causes and fixes for the worst workloads, which the answer shows in full."""
-        self.on_settled(report, Settled.ROWS)
+    def _explain_worst(
+        self, preview: NodeCaseList, cases: Sequence[Case], *, with_fixes: bool
+    ) -> tuple[FragileWorkload, ...]:
+        """Return the workloads of `preview`, with causes and fixes for those shown in full."""
         # Each workload is explained by simulating the first of its worst cases again.
         entries_by_case: dict[tuple[str, str], list[FragileWorkload]] = {}
-        for entry in report.shown_in_full:
+        for entry in preview.shown_in_full:
             if with_fixes or not entry.risk.cause:  # It lacks a fix or a cause.
                 entries_by_case.setdefault((entry.domain, entry.cases[0]), []).append(entry)
 
@@ -198,8 +206,7 @@ class CaseRunner(Record, dict=True):
         needed_cases = [case for case in cases if case.key in entries_by_case]
         results = self._map_cases(complete, needed_cases, "fixes")
         completed = {entry_key(entry): entry for entries in results for entry in entries}
-        workloads = tuple(completed.get(entry_key(entry), entry) for entry in report.workloads)
-        return replace(report, workloads=workloads)
+        return tuple(completed.get(entry_key(entry), entry) for entry in preview.workloads)
 
 
 def _worst_first(cases: Sequence[NodeCase]) -> list[NodeCase]:

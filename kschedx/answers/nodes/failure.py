@@ -6,6 +6,7 @@ within its PodDisruptionBudget and gets its other pods back.
 """
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Final
 
 from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
@@ -14,7 +15,7 @@ from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.question.targets import find_node
 from kschedx.answers.rollouts.upgrade import describe_timing
-from kschedx.base.record import Record, replace
+from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect, noun_and_names
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods
@@ -76,7 +77,8 @@ def simulate_failure(
     assessment = result.assessment
     assert isinstance(run, SimulatedFailure)
     action = run.scenario.action
-    report = FailureReport(
+    build_report = partial(
+        FailureReport,
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         outcome=outcome_of_failure(result),
@@ -101,10 +103,10 @@ def simulate_failure(
         broken_budgets=tuple(sorted(set(run.below_budget.values()))),
     )
     if not plan.fixes:
-        return report
-    plan.on_settled(report, Settled.ROWS)
+        return build_report()
+    plan.on_settled(build_report(), Settled.ROWS)
     fixes = search_change_fixes(result, wants_all=plan.all_fixes)
-    return replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected)
+    return build_report(fixes=fixes.items, rejected_fixes=fixes.rejected)
 
 
 def failure_of_nodes(
