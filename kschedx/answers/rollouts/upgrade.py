@@ -16,6 +16,12 @@ from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.any_change.change_fixes import search_change_fixes
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.answers.rollouts.uncertain_outcome import (
+    FindUncertain,
+    format_as_paragraph,
+    make_uncertain,
+    trust_all_outcomes,
+)
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import Record, cached_property, field, replace
@@ -41,6 +47,8 @@ from kschedx.changes.scenarios.rollout.report import (
     RolloutOutcome,
     RolloutRun,
 )
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
@@ -54,12 +62,13 @@ from kschedx.model.cluster.workloads.ownership import (
 )
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
-from kschedx.output.reports.upgrade import RolloutReport
+from kschedx.output.reports.simulation import is_warning
+from kschedx.output.reports.upgrade import RolloutReport, doubts_on_unchecked_objects
 from kschedx.replay.apiserver.write import manifests_in
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.unready_pods import Recovery
-from kschedx.rows.row import Row, in_label_order
+from kschedx.rows.row import Label, Row, in_label_order
 
 NO_NEW_PODS = "no other pods are created during the rollout"
 """The assumption that the report states if no competing new pods were simulated."""
@@ -80,6 +89,10 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
     """The rows on side effects of the change, such as deleted objects, and on what is unknown."""
     assumptions: tuple[str, ...] = ()
     """Further assumptions about the change. Text output shows them only with --details."""
+    not_checked: tuple[ObjectName, ...] = ()
+    """The objects that are applied with the workload, but are not simulated, such as hooks."""
+    find_uncertain: FindUncertain = trust_all_outcomes
+    """The function that finds the rollouts to report as "not checked", despite their simulation."""
     shown_name: ObjectName | None = None
     """The name to report the workload under, such as an operator's resource; None for its own."""
     fixes: bool = True
@@ -143,7 +156,8 @@ def simulate_upgrade(
     if not options.fixes:
         return report
     # If the rollout may stop, the search for fixes can add rows, so only the verdict is final.
-    may_add_rows = report.outcome.finding or report.outcome is RolloutOutcome.HELD
+    outcome = result.rollout.outcome
+    may_add_rows = outcome.finding or outcome is RolloutOutcome.HELD
     options.on_settled(report, Settled.VERDICT if may_add_rows else Settled.ROWS)
     fixes = search_change_fixes(result, wants_all=options.all_fixes)
     fixes = fixes.with_diffs_of(manifests_in(options.writes))
@@ -170,20 +184,21 @@ class RolloutReporter(Record, dict=True):
         scheduler = analysis.scheduler
         # These are the fixes for getting stuck, which the report says more about than about others.
         against_deadlock = fixes if analysis.outcome.finding else None
+        why_uncertain = self._why_uncertain
         return RolloutReport(
-            assessment=result.assessment,
+            assessment=self._assessment,
             prediction=analysis.prediction(result.effects),
-            cause=rollout_cause(result),
-            symptom=result.summaries[simulated.owner].symptom,
+            cause=why_uncertain.cause if why_uncertain else rollout_cause(result),
+            symptom="" if why_uncertain else result.summaries[simulated.owner].symptom,
             rows=self._rows_with(fixes.later_obstacle if fixes else None),
-            outlook=self._outlook,
+            outlook="" if why_uncertain else self._outlook,
             is_ok_but_for_doubts=result.is_ok_but_for_doubts,
             effects=rollout_effects(result),
             under_way=analysis.is_under_way,
             needs_recovery=analysis.needs_recovery,
             waits_outside=analysis.waits_outside,
-            key_events=self._key_events,
-            workload=self.options.shown_name or ObjectName.of(simulated.item),
+            key_events=() if why_uncertain else self._key_events,
+            workload=self._shown_name,
             change=differences(old_workload, simulated.item) if old_workload else ("new",),
             replicas=simulated.wanted,
             strategy=simulated.item.strategy_summary,
@@ -191,14 +206,15 @@ class RolloutReporter(Record, dict=True):
             written_from_source=simulated.controller.untested_features,
             scheduler=scheduler.name,
             version_assumed=self.setup.version_assumed and scheduler is self.setup.scheduler,
-            outcome=analysis.outcome,
-            worst=result.described_rollout,
+            outcome=RolloutOutcome.NOT_CHECKED if why_uncertain else analysis.outcome,
+            worst=self._worst_run,
             best=self._best_run,
             search=result.search,
             new_pod=analysis.new_pod,
             new_pods=analysis.arrivals,
             long_grace=any(assumption_on_grace_period(simulated)),
             assumptions=self._assumptions,
+            not_checked=self.options.not_checked,
             fixes=fixes.items if fixes else (),
             rejected_fixes=fixes.rejected if fixes else (),
             with_fixes=_runs_with_fixes(analysis, fixes) if fixes else (),
@@ -210,14 +226,47 @@ class RolloutReporter(Record, dict=True):
             policies=self._compare_policies() if against_deadlock else (),
         )
 
+    @property
+    def _shown_name(self) -> ObjectName:
+        return self.options.shown_name or ObjectName.of(self.result.rollout.worst.item)
+
     @cached_property
-    def _rows(self) -> tuple[Row, ...]:
+    def _why_uncertain(self) -> Summary | None:
+        """The reason why the simulated outcome cannot be trusted; None if it can."""
+        reasons = self.options.find_uncertain({self._shown_name: self.result.rollout.outcome})
+        return reasons.get(self._shown_name)
+
+    @cached_property
+    def _assessment_of_rollout(self) -> Assessment:
+        if self._why_uncertain:
+            return make_uncertain(self.result.assessment, self._why_uncertain)
+        return self.result.assessment
+
+    @cached_property
+    def _assessment(self) -> Assessment:
+        """The assessment of the rollout, with a doubt on the objects that are not simulated."""
+        if not self.options.not_checked:
+            return self._assessment_of_rollout
+        unchecked = Assessment(doubts=doubts_on_unchecked_objects(self.options.not_checked))
+        return Assessment.across([self._assessment_of_rollout, unchecked])
+
+    @cached_property
+    def _simulated_rows(self) -> tuple[Row, ...]:
         snapshot = self.result.rollout.worst.rollout.snapshot
         rows = shared_rows(self.options, snapshot, self.setup)
         return card_rows_with_grace_periods(self.result, *rows)
 
     def _rows_with(self, later_obstacle: Row | None) -> tuple[Row, ...]:
-        return in_label_order((*self._rows, later_obstacle)) if later_obstacle else self._rows
+        """Return the report's rows. `later_obstacle` is a row from the search for fixes."""
+        rows = self._simulated_rows
+        if later_obstacle:
+            rows = in_label_order((*rows, later_obstacle))
+        if self._why_uncertain:  # The rows on the course of the rollout may be wrong.
+            rows = in_label_order((*self._assessment_of_rollout.rows(), *filter(is_warning, rows)))
+        if self.options.not_checked:
+            doubt_rows = (row for row in self._assessment.rows() if row.label is Label.UNSURE)
+            rows = in_label_order((*rows, *doubt_rows))
+        return rows
 
     @cached_property
     def _outlook(self) -> str:
@@ -228,6 +277,14 @@ class RolloutReporter(Record, dict=True):
         analysis = self.result.rollout
         cause = DeadlockCause(analysis.worst, self.result.described_rollout, analysis.new_pod)
         return cause.key_events()
+
+    @property
+    def _worst_run(self) -> RolloutRun:
+        run = self.result.described_rollout
+        if self._why_uncertain is None:
+            return run
+        reason = format_as_paragraph(self._why_uncertain)
+        return replace(run, outcome=RolloutOutcome.NOT_CHECKED, reason=reason)
 
     @cached_property
     def _best_run(self) -> RolloutRun | None:

@@ -14,6 +14,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.remedies.new_nodes.models import new_nodes_by_size
 from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.answers.rollouts.uncertain_outcome import (
+    format_as_paragraph,
+    make_uncertain,
+    trust_all_outcomes,
+)
 from kschedx.answers.rollouts.upgrade import (
     NO_NEW_PODS,
     UpgradeOptions,
@@ -37,7 +42,7 @@ from kschedx.changes.scenarios.rollout.new_pods import (
     extra_pods,
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.changes.scenarios.summary import assumption_row
+from kschedx.changes.scenarios.summary import Summary, assumption_row
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.pod import Pod
@@ -331,10 +336,19 @@ def simulate_together(
 ) -> RolloutList:
     """Simulate workloads that change at the same time, and return one summary for each."""
     common_rows = shared_rows(options, snapshot, setup)
-    options = replace(options, fixes=False, undo=False, with_outlook=False, rows=())
+    # The list itself says what concerns the whole change, so the single reports leave that out.
+    for_one = replace(
+        options,
+        fixes=False,
+        undo=False,
+        with_outlook=False,
+        rows=(),
+        not_checked=(),
+        find_uncertain=trust_all_outcomes,
+    )
     control_plane = control_plane_of(setup, snapshot)
     cluster = control_plane.initial_state(snapshot).cluster
-    reports = [simulate_upgrade(snapshot, [item], setup, options, control_plane) for item in items]
+    reports = [simulate_upgrade(snapshot, [item], setup, for_one, control_plane) for item in items]
     # A doubt about the whole change is in every report, and is shown once.
     doubt_rows = (row for row in reports[0].rows if row.label is Label.UNSURE)
     common_rows += tuple(row for row in doubt_rows if all(row in other.rows for other in reports))
@@ -350,6 +364,11 @@ def simulate_together(
             summary = replace(summary, cause=next((risk.message for risk in risks), ""))
         rollouts.append(replace(summary, reason=summary.reason or change, rows=tuple(entry_rows)))
     rollouts.sort(key=lambda rollout: list(RolloutOutcome).index(rollout.outcome))
+    reasons = options.find_uncertain({rollout.workload: rollout.outcome for rollout in rollouts})
+    for position, rollout in enumerate(rollouts):
+        if why := reasons.get(rollout.workload):
+            rollouts[position] = _summarize_uncertain_rollout(rollout, why)
+    reason_rows = (row for why in reasons.values() for row in why.rows)
     combined = Assessment.across([report.assessment for report in reports])
     assumption_rows = (row for row in combined.rows() if row.label is Label.ASSUMES)
     common_assumptions = set.intersection(*(set(report.assumptions) for report in reports))
@@ -358,10 +377,21 @@ def simulate_together(
         version_assumed=setup.version_assumed,
         rollouts=tuple(rollouts),
         together=True,
-        rows=in_label_order(
-            dict.fromkeys((*common_rows, *assumption_rows, *combined.check_rows()))
-        ),
+        rows=in_label_order((*reason_rows, *common_rows, *assumption_rows, *combined.check_rows())),
         assumptions=tuple(text for text in reports[0].assumptions if text in common_assumptions),
+        not_checked=options.not_checked,
+    )
+
+
+def _summarize_uncertain_rollout(simulated: RolloutSummary, why: Summary) -> RolloutSummary:
+    """Return the list's entry for a rollout whose `simulated` outcome cannot be trusted."""
+    return RolloutSummary(
+        simulated.workload,
+        RolloutOutcome.NOT_CHECKED,
+        proved=False,
+        reason=format_as_paragraph(why),
+        cause=why.cause,
+        assessment=make_uncertain(simulated.assessment, why),
     )
 
 

@@ -19,7 +19,7 @@ from kschedx.answers.rollouts.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.rollouts.upgrade_list import report_not_simulated, simulate_together
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
-from kschedx.base.words import as_sentence, join_names
+from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange, UncheckedInput
 from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.manifests.removals import find_unknown_removals
@@ -31,24 +31,20 @@ from kschedx.changes.detection.refusals.fields import (
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
-from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import runs_to_completion
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.kinds import ROLLABLE_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.simulation import is_warning
 from kschedx.output.reports.upgrade import (
     RolloutList,
     RolloutReport,
-    RolloutSummary,
-    doubts_on_unchecked_objects,
 )
-from kschedx.rows.row import Label, Row, in_label_order
+from kschedx.rows.row import Label, Row
 
 Answer = RolloutReport | RolloutList
+Outcomes = Mapping[ObjectName, RolloutOutcome]
 _ONE_OFF_ASSUMPTION = "Jobs, hooks and bare pods are not simulated; kschedx check does that"
 
 
@@ -99,25 +95,29 @@ def simulate_manifests(
         raise KschedxError("immutable-field", first_refusal)
 
     chosen = _choose_workloads(possible_plans, change, selection)
-    answer = _simulate_plan(plan, chosen, selection, setup, options)
-    doubts = _find_doubts_about_completion(plan, answer)
+    outcomes_if_removed: dict[ObjectName, RolloutOutcome] = {}
     if unknown_removals is not None:
         quick_options = replace(options, fixes=False, undo=False)
-        answer_if_removed = _simulate_plan(
-            unknown_removals.removing, chosen, selection, setup, quick_options
+        outcomes_if_removed = _outcome_by_workload(
+            _simulate_plan(unknown_removals.removing, chosen, selection, setup, quick_options)
         )
-        for name, reason in _find_uncertain_rollouts(answer, answer_if_removed, first_refusal):
-            doubts[name] = reason.with_rows(*unknown_removals.rows)
+
+    def find_uncertain(outcomes: Outcomes) -> dict[ObjectName, Summary]:
+        reasons = _find_doubts_about_completion(plan, outcomes)
+        if unknown_removals is not None:
+            for name, why in _find_doubts_about_removals(
+                outcomes, outcomes_if_removed, first_refusal
+            ):
+                reasons[name] = why.with_rows(*unknown_removals.rows)
+        return reasons
 
     custom_resources = (
         ObjectName(resource.kind, resource.namespace, resource.name)
         for resource in UncheckedInput.of(change).custom_resources
     )
     not_checked = (*_one_off_objects(plan), *custom_resources, *unsimulated)
-    answer = replace(_mark_not_checked(answer, doubts), not_checked=not_checked)
-    if isinstance(answer, RolloutReport):
-        return _with_doubts(answer, doubts_on_unchecked_objects(not_checked))
-    return answer
+    options = replace(options, not_checked=not_checked, find_uncertain=find_uncertain)
+    return _simulate_plan(plan, chosen, selection, setup, options)
 
 
 def _find_unsimulated_objects(plan: ApplyPlan) -> dict[ObjectName, str]:
@@ -136,15 +136,13 @@ def _find_unsimulated_objects(plan: ApplyPlan) -> dict[ObjectName, str]:
     return reasons
 
 
-def _find_doubts_about_completion(plan: ApplyPlan, answer: Answer) -> dict[ObjectName, Summary]:
+def _find_doubts_about_completion(plan: ApplyPlan, outcomes: Outcomes) -> dict[ObjectName, Summary]:
     """Return the workloads whose rollouts succeed in the simulation but may fail in reality.
 
     The value for each workload is the reason: a conflict between field managers, or fields whose
     effect kschedx does not know.
     """
-    succeeding = {
-        name for name, outcome in _outcome_by_workload(answer).items() if not outcome.may_not_finish
-    }
+    succeeding = {name for name, outcome in outcomes.items() if not outcome.may_not_finish}
     doubts: dict[ObjectName, Summary] = {}
     for target in plan.targets:
         if target.conflicts and target.shown_name in succeeding:
@@ -158,19 +156,6 @@ def _find_doubts_about_completion(plan: ApplyPlan, answer: Answer) -> dict[Objec
         if name in succeeding:
             doubts[name] = Summary("the manifest has unknown fields", (Row(Label.WHY, why),))
     return doubts
-
-
-def _with_doubts(report: RolloutReport, doubts: Sequence[Doubt]) -> RolloutReport:
-    """Return the report with the doubts added to its assessment and to its rows."""
-    assessment = Assessment.across([report.assessment, Assessment.of((), doubts)])
-    doubt_rows = (row for row in assessment.rows() if doubts and row.label is Label.UNSURE)
-    return replace(report, assessment=assessment, rows=in_label_order((*report.rows, *doubt_rows)))
-
-
-def _make_uncertain(assessment: Assessment, why: Summary) -> Assessment:
-    """Return the assessment with the doubt `why` added, and without a claim of being stuck."""
-    is_stuck = assessment.verdict is Verdict.STUCK
-    return Assessment.of(() if is_stuck else assessment.risks, (why.as_doubt, *assessment.doubts))
 
 
 def _one_off_objects(plan: ApplyPlan) -> list[ObjectName]:
@@ -348,73 +333,19 @@ def _outcome_by_workload(answer: Answer) -> dict[ObjectName, RolloutOutcome]:
     return {rollout.workload: rollout.outcome for rollout in rollouts}
 
 
-def _find_uncertain_rollouts(
-    keeping: Answer, removing: Answer, refused: str
+def _find_doubts_about_removals(
+    keeping: Outcomes, removing: Outcomes, refused: str
 ) -> Iterator[tuple[ObjectName, Summary]]:
     """Yield (workload, reason) for each workload whose rollout result is uncertain.
 
     If the manifests omit a field or an object that is in the cluster, applying them may keep it or
-    remove it. `keeping` and `removing` are the simulation results for these two cases. `refused` is
+    remove it. `keeping` and `removing` are the simulated outcomes for these two cases. `refused` is
     the reason why the API server may reject the apply; it is empty if there is none.
     """
-    outcomes_if_removed = _outcome_by_workload(removing)
-    for name, outcome in _outcome_by_workload(keeping).items():
+    for name, outcome in keeping.items():
         if refused:
             yield name, Summary("the API server may refuse it", (Row(Label.WHY, refused),))
-        elif outcome.may_not_finish != outcomes_if_removed[name].may_not_finish:
+        elif outcome.may_not_finish != removing[name].may_not_finish:
             verb = "keeps" if outcome.may_not_finish else "drops"
             cause = f"it may get stuck if the cluster {verb} what the manifests leave out"
             yield name, Summary(cause)
-
-
-def _mark_not_checked(answer: Answer, reasons: Mapping[ObjectName, Summary]) -> Answer:
-    """Return the answer with the outcome "not checked" for each workload in `reasons`."""
-    if isinstance(answer, RolloutList):
-        return _mark_list_not_checked(answer, reasons)
-    why = reasons.get(answer.workload)
-    if why is None:
-        return answer
-    assessment = _make_uncertain(answer.assessment, why)
-    warnings = (row for row in answer.rows if is_warning(row))
-    return replace(
-        answer,
-        outcome=RolloutOutcome.NOT_CHECKED,
-        worst=replace(
-            answer.worst, outcome=RolloutOutcome.NOT_CHECKED, reason=_format_as_paragraph(why)
-        ),
-        cause=why.cause,
-        symptom="",
-        assessment=assessment,
-        rows=in_label_order((*assessment.rows(), *warnings)),
-        outlook="",
-        key_events=(),
-    )
-
-
-def _mark_list_not_checked(
-    answer: RolloutList, reasons: Mapping[ObjectName, Summary]
-) -> RolloutList:
-    rollouts = []
-    for rollout in answer.rollouts:
-        why = reasons.get(rollout.workload)
-        if why is None:
-            rollouts.append(rollout)
-            continue
-        rollouts.append(
-            RolloutSummary(
-                rollout.workload,
-                RolloutOutcome.NOT_CHECKED,
-                proved=False,
-                reason=_format_as_paragraph(why),
-                cause=why.cause,
-                assessment=_make_uncertain(rollout.assessment, why),
-            )
-        )
-    reason_rows = (row for reason in reasons.values() for row in reason.rows)
-    rows = in_label_order((*reason_rows, *answer.rows))
-    return replace(answer, rollouts=tuple(rollouts), rows=rows)
-
-
-def _format_as_paragraph(why: Summary) -> str:
-    """Return the cause and the rows of a reason as one paragraph."""
-    return " ".join((f"{why.cause}.", *(as_sentence(row.text) for row in why.rows)))
