@@ -7,6 +7,7 @@ redaction, and nothing is written if the two results differ in more than their n
 
 from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 from kschedx.answers.question.setup import Setup
@@ -51,10 +52,7 @@ _CUSTOM_KIND: Final = lazy_compile(r"[A-Z][A-Za-z0-9]*\.[a-z0-9.-]+")
 
 
 class TakenSnapshot(Record):
-    """A snapshot that is ready to be written to a file, and the report about it.
-
-    The file size is not filled into the report yet.
-    """
+    """A snapshot that is ready to be written to a file."""
 
     content: Iterator[bytes]
     """The bytes of the file, in chunks.
@@ -62,7 +60,8 @@ class TakenSnapshot(Record):
     If a redacted file still contains private text, iterating raises KschedxError before that text
     is yielded.
     """
-    report: SnapshotReport
+    build_report: partial[SnapshotReport]
+    """The constructor of the report. It still needs `size_bytes`, once the file is written."""
 
 
 def take_snapshot(  # noqa: PLR0913 - the options of the command
@@ -112,9 +111,9 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         saved = replace(saved, unread=unread_custom_kinds | saved.unread)
         saved = with_short_digests(saved) if with_tables else saved
         content = encode_snapshot(saved, with_tables=with_tables)
-    report = SnapshotReport(
+    build_report = partial(
+        SnapshotReport,
         file=file,
-        size_bytes=0,
         kubernetes_version=saved.version,
         taken_at=saved.taken_at,
         counts={
@@ -130,7 +129,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         dropped_messages=dropped_count,
         notes=snapshot.notes,
     )
-    return TakenSnapshot(content, report)
+    return TakenSnapshot(content, build_report)
 
 
 def _check_redaction(

@@ -10,7 +10,6 @@ from collections import Counter
 from kschedx.answers.pending.pod_groups import batch_notes, require_batch_kinds
 from kschedx.answers.question.setup import Setup
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import replace
 from kschedx.base.words import OnProgress, format_count, no_progress
 from kschedx.model.api.kueue import ClusterQueue, LocalQueue
 from kschedx.model.api.volcano import Queue
@@ -30,18 +29,20 @@ def queues(
     """
     if not snapshot.all(ClusterQueue):
         return _volcano_report(snapshot, setup, on_progress)
-    kueue = _kueue_report(snapshot, namespace)
-    if not snapshot.all(Queue):
-        return kueue
-    try:
-        volcano = _volcano_report(snapshot, setup, on_progress)
-    except KschedxError as error:
-        return replace(kueue, notes=(*kueue.notes, f"Volcano is not replayed: {error.message}"))
-    return replace(
-        volcano,
-        scheduler=f"{volcano.scheduler}, {kueue.scheduler}",
-        cluster_queues=kueue.cluster_queues,
-        notes=(*volcano.notes, *kueue.notes),
+    from kschedx.diagnosis.kueue.clauses import KUEUE_RELEASE
+
+    cluster_queues, notes = _replay_kueue(snapshot, namespace)
+    volcano = None
+    if snapshot.all(Queue):
+        try:
+            volcano = _volcano_report(snapshot, setup, on_progress)
+        except KschedxError as error:
+            notes.append(f"Volcano is not replayed: {error.message}")
+    return QueuesReport(
+        scheduler=f"{volcano.scheduler}, {KUEUE_RELEASE}" if volcano else KUEUE_RELEASE,
+        queues=volcano.queues if volcano else (),
+        cluster_queues=tuple(cluster_queues),
+        notes=(*volcano.notes, *notes) if volcano else tuple(notes),
     )
 
 
@@ -56,13 +57,11 @@ def _volcano_report(snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -
     )
 
 
-def _kueue_report(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
-    """Return the report on Kueue's ClusterQueues, after it has admitted what it can."""
-    from kschedx.diagnosis.kueue.clauses import (
-        KUEUE_RELEASE,
-        describe_gap,
-        describe_inactivity,
-    )
+def _replay_kueue(
+    snapshot: Snapshot, namespace: str | None
+) -> tuple[list[ClusterQueueRow], list[str]]:
+    """Return Kueue's ClusterQueues after it has admitted what it can, and the notes on them."""
+    from kschedx.diagnosis.kueue.clauses import describe_gap, describe_inactivity
     from kschedx.replay.kueue.replay import replay_admission
 
     replay = replay_admission(snapshot)
@@ -124,9 +123,4 @@ def _kueue_report(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
         notes.append(
             f"for {format_count(without_queue, 'more Workload')} no queue is known: see kschedx why"
         )
-    return QueuesReport(
-        scheduler=KUEUE_RELEASE,
-        queues=(),
-        cluster_queues=tuple(sorted(rows, key=lambda row: (row.cohort, row.name))),
-        notes=tuple(notes),
-    )
+    return sorted(rows, key=lambda row: (row.cohort, row.name)), notes

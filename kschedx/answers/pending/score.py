@@ -5,7 +5,6 @@ It runs one scheduling cycle for the pod, and reports the score that each plugin
 
 from kschedx.answers.question.setup import Setup
 from kschedx.answers.question.targets import find_pod_named
-from kschedx.base.record import replace
 from kschedx.diagnosis.replay import as_new_pod
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.score import ScoreReport, score_report
@@ -24,5 +23,4 @@ def score(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) 
     view, cluster = as_new_pod(pod, setup.view_of(snapshot, scheduler))
     # Only the fitting nodes matter, so skip the other nodes' further reasons, and preemption.
     attempt = scheduler.attempt(view, cluster, every_rule=False, dry_runs=False)
-    report = score_report(attempt, version_assumed=setup.version_assumed)
-    return replace(report, on_node=pod.spec.node_name)
+    return score_report(attempt, on_node=pod.spec.node_name, version_assumed=setup.version_assumed)

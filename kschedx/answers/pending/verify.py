@@ -49,7 +49,7 @@ def verify(
     pods = [pod for pod in in_namespace if not pod.terminating]
     verifier.compare_pending([pod for pod in pods if pod.key in verifier.cluster.waiting])
     verifier.check_placed([pod for pod in pods if pod.spec.node_name and not pod.terminal])
-    return verifier.report()
+    return verifier.report(snapshot.notes)
 
 
 class _Verifier:
@@ -190,7 +190,8 @@ class _Verifier:
             self._last_equivalence_key = equivalence_key
         return self._last_rules
 
-    def report(self) -> VerifyReport:
+    def report(self, notes: tuple[str, ...]) -> VerifyReport:
+        """Return the report on the pods so far. `notes` are remarks on the input."""
         return VerifyReport(
             scheduler=self._scheduler.name,
             version_assumed=self._setup.version_assumed,
@@ -205,6 +206,7 @@ class _Verifier:
             drifted=tuple(sorted(self._drifted, key=lambda entry: entry.pod.key)),
             not_checked=tuple(sorted(self._not_checked, key=lambda skipped: skipped.pod.key)),
             not_modelled=tuple(sorted(self._not_modelled)),
+            notes=notes,
         )
 
 

@@ -94,7 +94,6 @@ def snapshot(
         with_reactions=False,
     )
     from kschedx.answers.take_snapshot import take_snapshot
-    from kschedx.base.record import replace
     from kschedx.input.files.save import write_snapshot_file
     from kschedx.output.render.text.snapshot import render_snapshot
 
@@ -115,5 +114,5 @@ def snapshot(
     if file == STDOUT:
         sys.stdout.buffer.writelines(chunks)
         return
-    report = replace(taken.report, size_bytes=size)
+    report = taken.build_report(size_bytes=size)
     write_report(report, render_snapshot, output, display, what_if=what_if_of(cluster))

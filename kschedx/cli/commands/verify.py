@@ -49,12 +49,10 @@ def verify(
     if "Node" in snapshot.unread:
         require_nodes(snapshot, sources)
     from kschedx.answers.pending.verify import verify as build_report
-    from kschedx.base.record import replace
     from kschedx.output.render.text.verify import render_verify
 
     with progress_bar(sys.stderr, "verifying", quiet=display.quiet) as on_progress:
         report = build_report(snapshot, setup, namespace=namespace, on_progress=on_progress)
-    report = replace(report, notes=snapshot.notes)
     write_report(
         report, render_verify, output, display, source=setup.source, what_if=what_if_of(snapshot)
     )

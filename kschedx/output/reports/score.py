@@ -160,8 +160,11 @@ def _margins(winner: NodeScore, runner_up: NodeScore, plugins: Iterable[str]) ->
     return {plugin: points for plugin, points in largest_first if points}
 
 
-def score_report(attempt: Attempt, *, version_assumed: bool) -> ScoreReport:
-    """Build the report that compares the node scores of a scheduling attempt."""
+def score_report(attempt: Attempt, *, on_node: str, version_assumed: bool) -> ScoreReport:
+    """Build the report that compares the node scores of a scheduling attempt.
+
+    `on_node` is the node that the pod is on already; empty if it has none.
+    """
     nodes = sorted(attempt.scores.values(), key=lambda score: (-score.total, score.node))
     # Keep only the weights of the plugins that have scored the nodes.
     weights = {name: weight for name, weight in attempt.weights if nodes and name in nodes[0].raw}
@@ -172,6 +175,7 @@ def score_report(attempt: Attempt, *, version_assumed: bool) -> ScoreReport:
         scheduler=attempt.scheduler,
         version_assumed=version_assumed,
         pod=PodReference.of(attempt.pod.pod),
+        on_node=on_node,
         node_count=attempt.node_count,
         feasible=attempt.feasible,
         winners=attempt.winners,

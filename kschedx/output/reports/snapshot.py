@@ -21,7 +21,7 @@ class SnapshotReport(Record):
 
     file: str
     size_bytes: int
-    """The size of the file; 0 until it is written."""
+    """The size of the file."""
     kubernetes_version: str | None
     """The cluster's version, such as "v1.35.4"; null if unknown."""
     taken_at: str | None
