@@ -1,0 +1,126 @@
+"""A report is constructed once, from finished parts, and is not copied to change its fields.
+
+Otherwise a reader of the constructor cannot know what the user gets to see. This finds the
+functions that pass a report to `replace`. Only those listed below may.
+
+The search goes by names and annotations, not by inferred types.
+"""
+
+import ast
+import re
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+PACKAGE = Path(__file__).parents[2] / "kschedx"
+LAYERS_WITH_REPORTS = ("answers", "cli", "output")
+
+REPORT_TYPE = re.compile(r"(\w*Report|RolloutList|NodeCaseList|PreemptionDryRun|Answer)\b")
+REPORT_NAME = re.compile(r"(^|_)(reports?|answer|preview)$")
+
+VIEWS = {
+    "cli/commands/check.py: _add_options_to_commands",
+    "cli/commands/check.py: _with_repository_paths",
+    "output/reports/score.py: with_best_nodes",
+    "output/reports/why.py: for_people",
+}
+"""The functions that adapt a report to where it is shown. They change no result."""
+WORK_LIMIT = {"answers/question/limited.py: with_work_limit"}
+"""The decorator that notes which searches were cut short, so that no answer can forget to."""
+STAGES_OF_CHECK = {
+    "answers/manifests/check_repository.py: _merge_reports",
+    "answers/manifests/check_repository.py: merge_reports",
+    "answers/manifests/uncertain_errors.py: downgrade_uncertain_errors",
+    "cli/commands/check.py: _write_baseline",
+    "cli/commands/check_run.py: answer",
+}
+"""The functions that make the report on a repository from those on its clusters. Add none."""
+ALLOWED = VIEWS | WORK_LIMIT | STAGES_OF_CHECK
+
+
+def functions_in(node: ast.Module | ast.ClassDef) -> Iterator[tuple[str, ast.FunctionDef]]:
+    """Yield each function with the name of its class, which is empty outside of a class."""
+    for child in node.body:
+        if isinstance(child, ast.FunctionDef):
+            yield getattr(node, "name", ""), child
+        elif isinstance(child, ast.ClassDef):
+            yield from functions_in(child)
+
+
+def is_report_type(annotation: ast.expr | None) -> bool:
+    return annotation is not None and bool(REPORT_TYPE.match(ast.unparse(annotation).strip("'")))
+
+
+def is_report(value: ast.expr, report_names: set[str]) -> bool:
+    match value:
+        case ast.Subscript(value=inner) | ast.Call(func=inner):
+            return is_report(inner, report_names)
+        case ast.Name(id=name) | ast.Attribute(attr=name):
+            is_named_so = REPORT_NAME.search(name) or REPORT_TYPE.fullmatch(name)
+            return bool(is_named_so) or name in report_names
+    return False
+
+
+def copies_report(class_name: str, function: ast.FunctionDef) -> bool:
+    report_names = {"self"} if REPORT_TYPE.fullmatch(class_name) else set()
+    copied = []
+    for node in ast.walk(function):
+        match node:
+            case ast.arg(arg=name, annotation=annotation) if is_report_type(annotation):
+                report_names.add(name)
+            case ast.Call(func=ast.Name(id="replace"), args=[value]):
+                copied.append(value)
+    return any(is_report(value, report_names) for value in copied)
+
+
+def copiers_in(source: str) -> list[str]:
+    """Return the names of the functions that pass a report to `replace`."""
+    functions = functions_in(ast.parse(source))
+    return [body.name for class_name, body in functions if copies_report(class_name, body)]
+
+
+@cache
+def all_copiers() -> set[str]:
+    return {
+        f"{path.relative_to(PACKAGE).as_posix()}: {name}"
+        for layer in LAYERS_WITH_REPORTS
+        for path in (PACKAGE / layer).rglob("*.py")
+        for name in copiers_in(path.read_text())
+    }
+
+
+def test_no_function_patches_a_finished_report() -> None:
+    assert sorted(all_copiers() - ALLOWED) == []
+
+
+def test_no_exception_outlives_its_need() -> None:
+    assert sorted(ALLOWED - all_copiers()) == []
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "def patch(): return replace(report, fixes=fixes)",
+        "def patch(): return replace(reports[0], notes=notes)",
+        "def patch(): return replace(taken.report, size_bytes=size)",
+        "def patch(): return replace(score_report(attempt), on_node=node)",
+        "def patch(drain: 'DrainReport'): return replace(drain, fixes=fixes)",
+        "class WhyReport:\n def patch(self): return replace(self, notes=notes)",
+    ],
+)
+def test_copy_of_a_report_is_found(source: str) -> None:
+    assert copiers_in(source) == ["patch"]
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "def ask(): return replace(options, fixes=False)",
+        "def show(report: WhyReport): return replace(report.fixes, items=items)",
+        "class RolloutReporter:\n def ask(self): return replace(self, options=options)",
+    ],
+)
+def test_copy_of_another_value_passes(source: str) -> None:
+    assert copiers_in(source) == []
