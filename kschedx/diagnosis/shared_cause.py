@@ -271,18 +271,23 @@ def shared_cause_key(
     if only_lead:
         return code, lead_keys
     facts = _SHARED_FACTS[code].split() if code in _SHARED_FACTS else diagnosis.__struct_fields__
-    further_values = _FURTHER_VALUES.get(code)
     names_autoscaler = code in _CODES_NAMING_AUTOSCALER or diagnosis.autoscaler_clause(evidence)
     return (
         code,
         lead_keys,
         tuple(getattr(diagnosis, fact) for fact in facts),
-        further_values(evidence, diagnosis) if further_values else None,
+        further_values(diagnosis, evidence),
         _autoscaler_obstacle_key(evidence.scale_up)
         if evidence.scale_up and names_autoscaler
         else None,
         _refusal_key(evidence),
     )
+
+
+def further_values(diagnosis: Diagnosis, evidence: Evidence) -> Hashable:
+    """Return the values that tell apart two causes with equal facts; None if there are none."""
+    values_of = _FURTHER_VALUES.get(diagnosis.code)
+    return values_of(evidence, diagnosis) if values_of else None
 
 
 def _lead_key(lead: Lead, evidence: Evidence) -> Hashable:

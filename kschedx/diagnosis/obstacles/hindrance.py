@@ -12,6 +12,7 @@ from kschedx.diagnosis.obstacles.obstacle import (
     PodObstacle,
     PodStage,
 )
+from kschedx.diagnosis.shared_cause import further_values
 from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
@@ -86,6 +87,17 @@ class Hindrance(Record):
         if self.lack is not None:
             return self.lack.requirement or (self.lack.container, self.lack.path)
         return self.stage
+
+    def repeats(self, earlier: Self) -> bool:
+        """Return whether this is the same problem as `earlier`, which was assumed to be gone."""
+        if self.diagnosis != earlier.diagnosis:
+            return False
+        if self.diagnosis and self.evidence and earlier.evidence:
+            earlier_values = further_values(self.diagnosis, earlier.evidence)
+            return further_values(self.diagnosis, self.evidence) == earlier_values
+        if self.lack and earlier.lack and self.lack.image:
+            return self.lack.image == earlier.lack.image  # two containers may have one image
+        return self.code == earlier.code and self.key == earlier.key
 
 
 class FoundObstacle(PodObstacle, kw_only=True):

@@ -72,7 +72,7 @@ def find_obstacles(
         found = next((each for each in remaining if each.key not in assumed_gone), None)
         if found is not None and found.stage is not stage:
             condition = _ONCE_PASSED[stage]
-        elif found is not None and found.cause == obstacles[-1].cause:
+        elif found is not None and found.repeats(obstacles[-1].found):
             break  # the assumed remedy has not helped
     return tuple(obstacles)
 

@@ -80,6 +80,8 @@ class StartObstacle(Record):
     """If a key is missing from an object whose keys were read, the comparison of the keys."""
     is_key_left_out: bool = False
     """Whether `requirement` is a key, and the change writes its object without it."""
+    image: str = ""
+    """The image whose name is invalid, without any password; empty for other obstacles."""
 
     @property
     def may_be_filled_in(self) -> bool:
@@ -121,9 +123,9 @@ def _invalid_image(pod: PodToStart) -> Iterator[StartObstacle]:
     for container in (*pod.spec.init_containers, *pod.spec.containers):
         if container.image and not is_valid_image(container.image):
             # The value may be a URL with credentials: https://user:password@host.
-            without_password = re.sub(r"//.*@", "//", container.image[:200])
-            clause = f'the image "{printable(without_password)}" has no valid name'
-            yield StartObstacle(clause, container=container.name, path=("image",))
+            image = re.sub(r"//.*@", "//", container.image[:200])
+            clause = f'the image "{printable(image)}" has no valid name'
+            yield StartObstacle(clause, container=container.name, path=("image",), image=image)
 
 
 def _root_user(pod: PodToStart) -> Iterator[StartObstacle]:
