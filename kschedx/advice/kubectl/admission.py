@@ -12,7 +12,12 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.admission.pod_creation import creation_refusals, invalid_resources
+from kschedx.model.cluster.admission.pod_creation import (
+    CreationRefusal,
+    ResourceRefusal,
+    creation_refusals,
+    invalid_resources,
+)
 from kschedx.model.cluster.admission.quotas import quota_refusals
 from kschedx.model.cluster.mutations.new_pod import admit_copy
 from kschedx.model.cluster.scheduling.accounting import Accounting
@@ -45,9 +50,23 @@ def pod_refusal(pod: Pod, snapshot: Snapshot, source: Object | None = None) -> s
     )
     # A stored pod has valid amounts. If they look invalid, the input lacks some of them.
     stored = snapshot.get(Pod, pod.key)
-    doubtful = {refusal.message for refusal in invalid_resources(stored)} if stored else set()
-    messages = (refusal.message for refusal in refusals if refusal.is_certain)
-    return next((message for message in messages if message not in doubtful), "")
+    doubtful = list(invalid_resources(stored)) if stored else []
+    for refusal in refusals:
+        if refusal.is_certain and not any(_has_same_amounts(refusal, old) for old in doubtful):
+            return refusal.message
+    return ""
+
+
+def _has_same_amounts(refusal: CreationRefusal, invalid: ResourceRefusal) -> bool:
+    """Return whether `refusal` is about the same request and limit of a container as `invalid`."""
+    if not isinstance(refusal, ResourceRefusal):
+        return False
+    if (refusal.code, refusal.about) != (invalid.code, invalid.about):
+        return False
+    # Only a container that has a limit can lower its request. A missing limit is the same fault
+    # with any request.
+    has_limit = "requests" in refusal.accepted_amounts or "requests" in invalid.accepted_amounts
+    return not has_limit or refusal.accepted_amounts == invalid.accepted_amounts
 
 
 def unchecked_security_level(pod: Pod, snapshot: Snapshot) -> str:

@@ -60,7 +60,7 @@ class ChangeStrategy(Edit):
         """Return the same change for another workload; None if that has no such setting."""
         changes = item.leaner_strategies() if isinstance(item, Rollable) else ()
         for change in changes:
-            if change.action == self.change.action:
+            if change.settings == self.change.settings:
                 return ChangeStrategy(ObjectIdentity.of(item), change)
         return None
 

@@ -240,7 +240,7 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         empty_resources_count=True,
         pod_spec_overrides=True,
     ),
-    ("apps.kruise.io", "DaemonSet"): PodRules(tied_to="selected nodes"),
+    ("apps.kruise.io", "DaemonSet"): PodRules(tied_to="nodes"),
     ("ray.io", "RayCluster"): _ray_rules("RayCluster"),
     ("ray.io", "RayJob"): _ray_rules("RayJob", not_modelled=("clusterSelector",)),
     ("ray.io", "RayService"): _ray_rules("RayService"),

@@ -83,7 +83,7 @@ class PodRules(Record):
     """The key in `labels` that tells the sets of pods apart."""
     other_label: str = ""
     """The key of a label that shows that a pod belongs to another set."""
-    tied_to: Literal["", "selected nodes", "disks"] = ""
+    tied_to: Literal["", "nodes", "disks"] = ""
     """What decides the nodes of the pods, if the scheduler does not."""
     part_names: Mapping[str, str] = field(default_factory=dict)
     """The name of a set by its field, where the two differ."""

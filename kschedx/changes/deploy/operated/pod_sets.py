@@ -97,7 +97,7 @@ def nodes_without_pods(nodes: Sequence[str], members: Sequence[Pod]) -> list[str
 def tied_template(pods: PodSet, template: PodTemplate, node: str) -> PodTemplate:
     """Return `template` for a tied set's pod on `node`. An empty name stands for any node."""
     spec = template.spec
-    if pods.place.rules.tied_to == "selected nodes":
+    if pods.place.rules.tied_to == "nodes":
         # These pods get the same automatic tolerations as those of a DaemonSet.
         spec = replace(spec, tolerations=all_tolerations(_as_daemon_set(template)))
     affinity = pin_to_node(node, spec.affinity) if node else spec.affinity

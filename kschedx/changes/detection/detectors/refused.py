@@ -146,13 +146,17 @@ def _verb_for(write: Write) -> str:
 
 
 def _location_rows(error: KschedxError, refused: Sequence[Refused]) -> Iterator[Row]:
-    """Yield the file and the line of each refused field that the error's message mentions."""
+    """Yield the file and the line of each refused field that the error is about."""
+    if not isinstance(error, RefusedWriteError):
+        return
     from kschedx.input.files.field_positions import ManifestText
 
     for write in refused:
         named = write.named
         refusal = write.first_refusal
-        if not (named and named.file and f"{write.name}: {refusal.message}" in error.message):
+        # A file may have the same object twice.
+        is_of_error = (write.name, refusal) == (error.write.name, error.write.first_refusal)
+        if not (named and named.file and is_of_error):
             continue
         text = ManifestText(named.file.name, named.file.text.encode())
         kind = write.name.kind.partition(".")[0]

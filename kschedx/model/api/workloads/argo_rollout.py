@@ -486,12 +486,13 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         }
         action = "make the antiAffinity preferred instead of required"
         drawbacks = ["new pods may share a node with stable ones"]
-        yield StrategyChange.of(action, drawbacks, (make_preferred,))
+        yield StrategyChange.of(["antiAffinity"], action, drawbacks, (make_preferred,))
         has_own_template = not self.template_source  # otherwise a patch cannot add a pod label
         if self.is_rolling_out and has_own_template:
             # An existing ReplicaSet keeps its rule, and only a new template gets another one.
             label_path = "/spec/template/metadata/labels/anti-affinity"
             yield StrategyChange.of(
+                ["antiAffinity", "labels"],
                 f"{action}, and add a pod label to restart the update",
                 drawbacks,
                 (make_preferred, {"op": "add", "path": label_path, "value": "preferred"}),
@@ -505,16 +506,19 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         """
         canary = self.canary
         patch: list[Operation] = []
+        settings: list[str] = []
         action = ""
         drawbacks = ["each new step moves traffic without a pause"]
         if not canary.dynamic_stable_scale:
             patch.append({"op": "add", "path": f"{_CANARY_PATH}/dynamicStableScale", "value": True})
+            settings.append("dynamicStableScale")
             action = "set dynamicStableScale"
             drawbacks = ["stable pods stop as traffic leaves them, so an abort takes longer"]
             if canary.scale_down_delay_seconds is not None:
                 patch.append({"op": "remove", "path": f"{_CANARY_PATH}/scaleDownDelaySeconds"})
+                settings.append("scaleDownDelaySeconds")
                 action += " instead of scaleDownDelaySeconds"
-            yield StrategyChange.of(action, drawbacks, tuple(patch))
+            yield StrategyChange.of(settings, action, drawbacks, tuple(patch))
             action += " and "
         if self.is_rolling_out:
             drawbacks.append("the update starts again at its first step")
@@ -522,6 +526,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
             increase = max(canary.max_weight * percent // 100, 1)
             if added_steps := tuple(self._add_intermediate_steps(increase)):
                 yield StrategyChange.of(
+                    [*settings, "steps", increase],
                     f"{action}add steps that raise the weight by at most {increase}",
                     drawbacks,
                     (*patch, *added_steps),

@@ -139,6 +139,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
         if self.needs_spare_capacity:
             limits = {"maxSurge": 0, "maxUnavailable": 1}
             yield StrategyChange.of(
+                ["maxSurge", 0, "maxUnavailable", 1],
                 "let the rollout stop each old pod first (maxSurge 0, maxUnavailable 1)",
                 (),
                 [{"op": "add", "path": "/spec/updateStrategy/rollingUpdate", "value": limits}],
@@ -149,6 +150,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
         rolling = self.spec.update_strategy.rolling_update or RollingUpdateDaemonSet()
         limits = {"maxSurge": rolling.max_surge or 0, "maxUnavailable": limit}
         return StrategyChange.of(
+            ["maxUnavailable", limit],
             f"raise maxUnavailable to {limit} in DaemonSet {self.name}",
             (),
             [{"op": "add", "path": "/spec/updateStrategy/rollingUpdate", "value": limits}],

@@ -33,6 +33,10 @@ class RolloutLimits(Record):
 class StrategyChange(Record):
     """A change of a workload's update strategy, as a JSON patch and in words."""
 
+    settings: tuple[str | int, ...]
+    """The names of what it changes, with any amount. They are equal for the same change of two
+    workloads, whose patches may differ.
+    """
     action: str
     """The change as an instruction, such as "set dynamicStableScale"."""
     drawbacks: tuple[str, ...]
@@ -41,8 +45,14 @@ class StrategyChange(Record):
     """The operations of the patch, each as JSON, so that the change can be hashed."""
 
     @classmethod
-    def of(cls, action: str, drawbacks: Iterable[str], patch: Iterable[Operation]) -> Self:
-        return cls(action, tuple(drawbacks), tuple(map(json.dumps, patch)))
+    def of(
+        cls,
+        settings: Iterable[str | int],
+        action: str,
+        drawbacks: Iterable[str],
+        patch: Iterable[Operation],
+    ) -> Self:
+        return cls(tuple(settings), action, tuple(drawbacks), tuple(map(json.dumps, patch)))
 
     @property
     def patch(self) -> tuple[Operation, ...]:
