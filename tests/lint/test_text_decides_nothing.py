@@ -5,6 +5,7 @@ compare or search such a text, or ask whether a row with some label exists. Only
 below may. The cluster's own messages, such as an event's, may be read freely.
 
 The search goes by names, not by types: `risk.message` is such a text, but `event.message` is not.
+It also finds each search for a phrase, such as "does not exist", in a text of unknown origin.
 """
 
 import ast
@@ -20,45 +21,66 @@ DECIDING_LAYERS = ("advice", "answers", "changes", "diagnosis", "findings")
 
 OWN_WORDS = {"clause", "headline", "shared_reason", "part_of", "prediction"}
 """The attributes and variables that hold kschedx's words, whichever object has them."""
-TEXT_FIELDS = {"message", "cause", "label", "text", "note", "reason", "outlook"}
+TEXT_FIELDS = {"message", "cause", "label", "text", "note", "reason", "outlook", "action"}
 """The attributes that hold kschedx's words if their object is named like one of `WRITERS`."""
 WRITERS = re.compile(
-    r"(^|_)(risk|doubt|issue|origin|finding|f|row|summary|lead|statement|obstacle|fix|worst)s?$"
+    r"(^|_)(risk|doubt|issue|origin|finding|f|row|summary|lead|statement|obstacle|fix|worst"
+    r"|refusal|hindrance|found|change|step)s?$"
 )
 SEARCHING_METHODS = {"startswith", "endswith", "find", "index", "count", "partition", "split"}
 PATTERN_METHODS = {"search", "match", "fullmatch", "findall"}
+PHRASE = re.compile(r"[A-Za-z)] [A-Za-z(]|^ [a-z]|[a-z]:? $")
+FOREIGN_TEXTS = re.compile(
+    r"\b(verb|recorded(_message|_tail)?|scheduler_message|quoted_reason"
+    r"|(event|condition|attempt|reason)\.(text|message))\b"
+)
+"""The names of the texts that kubectl, the scheduler or the cluster words, also in a replay."""
+FOREIGN_FILES = ("diagnosis/reported/recorded.py",)
+"""The files that do nothing but parse the cluster's messages."""
 
 FOR_DISPLAY = {
     "advice/commands/run_rows.py: is_one_line",
     "advice/kubectl/diffs.py: with_each_diff_once",
+    "advice/remedies/corrections/wording.py: _describe_replacements",
+    "advice/remedies/diagnosis_steps/scheduler/usual_steps.py: usual_steps",
     "advice/wording/fixes.py: _describe_edits",
+    "advice/wording/fixes.py: _edit_rows",
     "advice/wording/fixes.py: _unsimulated_rows",
     "answers/manifests/check_repository.py: _merge_findings",
     "answers/manifests/finding_places.py: FindingPlaces._locate_fix",
+    "answers/nodes/fragile.py: doubt_rows",
     "answers/overview/incidents.py: _common_reason",
     "answers/pending/watch.py: watch",
     "answers/preemption/preempt_rows.py: _diagnosis_rows",
+    "changes/deploy/helm/rendering.py: ChartRenderer._run_helm_template",
+    "changes/deploy/manifests/simulated.py: ManifestApply.of",
+    "changes/deploy/manifests/simulated.py: SimulatedApply.refused_pods",
     "changes/detection/detectors/no_rollout.py: _build_origin",
+    "changes/detection/new_pods/additions.py: notes_on_additions",
     "changes/scenarios/rollout/deadlock.py: DeadlockCause.summary",
     "changes/verdicts/assessment.py: Assessment._causes_of_other_losses",
     "changes/verdicts/assessment.py: Assessment._risks_named_with_worst",
     "changes/verdicts/assessment.py: Assessment._risks_not_shown_elsewhere",
     "changes/verdicts/same_risk.py: is_same_risk",
+    "findings/check.py: _mark_if_not_new",
     "findings/rules.py: group_by_origin",
 }
 """The functions that only lay an answer out, mostly so that it does not say a thing twice."""
 ASK_IF_UNCHANGED = {
+    "changes/detection/detectors/refused.py: _refused_commands",
+    "changes/verdicts/assessment.py: Assessment.of",
     "changes/verdicts/risk.py: Doubt.key",
-    "diagnosis/obstacles/search.py: find_obstacles",
-    "findings/check.py: _mark_if_not_new",
     "findings/check.py: compare_with_base",
 }
-"""The functions that ask whether the same code writes the same text about two clusters.
+"""The functions that ask whether the same code writes the same text about two problems.
 
 They look for no words, but only the text has all the amounts and names that may differ. A coarser
-key would take a new problem for a known one. Do not add to them.
+key would take a new problem for a known one, and so would a text that loses a name or an amount:
+tests/findings/test_same_problem.py has cases of that. Do not add to them.
 """
-ALLOWED = FOR_DISPLAY | ASK_IF_UNCHANGED
+LOOK_FOR_WORDS = {"findings/unchecked_input.py: unchecked_input"}
+"""The functions that choose a fix by a phrase. Do not add to them."""
+ALLOWED = FOR_DISPLAY | ASK_IF_UNCHANGED | LOOK_FOR_WORDS
 
 
 def last_name(node: ast.AST) -> str:
@@ -96,7 +118,45 @@ def has_own_words(node: ast.AST) -> bool:
     return last_name(node) in OWN_WORDS
 
 
+def is_phrase(node: ast.AST) -> bool:
+    """Return whether the value is a literal text of several words, or a collection with one."""
+    match node:
+        case ast.Constant(value=str(text)):
+            return bool(PHRASE.search(text))
+        case ast.JoinedStr(values=parts) | ast.Tuple(elts=parts) | ast.Set(elts=parts):
+            return any(map(is_phrase, parts))
+    return False
+
+
+def searches_for_phrase(node: ast.AST) -> bool:
+    """Return whether the code looks for a phrase in a text that kschedx may have written."""
+    match node:
+        case ast.Compare(left=left, comparators=others):
+            operands = [left, *others]
+        case ast.Call(func=ast.Attribute(value=text, attr=method), args=[wanted, *others]) if (
+            method in SEARCHING_METHODS | PATTERN_METHODS
+        ):
+            operands = [text, wanted, *others]
+        case _:
+            return False
+    texts = (ast.unparse(operand) for operand in operands if not is_phrase(operand))
+    return any(map(is_phrase, operands)) and not any(map(FOREIGN_TEXTS.search, texts))
+
+
+def uses_text_as_key(node: ast.AST) -> bool:
+    match node:
+        case ast.SetComp(elt=key) | ast.DictComp(key=key):
+            return has_own_words(key)
+        case ast.Call(func=ast.Attribute(attr="setdefault" | "add"), args=[key, *_]):
+            return has_own_words(key)
+        case ast.Call(func=ast.Attribute(value=ast.Name(id="RiskSubject")), args=details):
+            return any(last_name(detail) in TEXT_FIELDS | OWN_WORDS for detail in details)
+    return False
+
+
 def reads_text(node: ast.AST) -> bool:
+    if searches_for_phrase(node) or uses_text_as_key(node):
+        return True
     match node:
         case ast.Compare(left=left, ops=[operator, *_], comparators=others):
             is_by_identity = isinstance(operator, ast.Is | ast.IsNot)
@@ -136,6 +196,7 @@ def all_readers() -> set[str]:
         f"{path.relative_to(PACKAGE).as_posix()}: {name}"
         for layer in DECIDING_LAYERS
         for path in (PACKAGE / layer).rglob("*.py")
+        if not path.as_posix().endswith(FOREIGN_FILES)
         for name in readers_in(ast.parse(path.read_text()))
     }
 
@@ -160,6 +221,13 @@ def test_no_exception_outlives_its_need() -> None:
         "found = re.search('quota', row.text)",
         "found = (finding.object, finding.label) in known",
         "key = issue.topic, origin.headline",
+        "found = item.why.endswith('does not exist')",
+        "found = f'{name} is refused' in error.message",
+        "found = state in ('is Pending', 'has failed')",
+        "found = re.match('it needs (.*)', words)",
+        "known = {refusal.message for refusal in refusals}",
+        "by_message.setdefault(doubt.message, doubt)",
+        "subject = RiskSubject.of(Aspect.COMMAND, error.message)",
     ],
 )
 def test_reading_of_a_text_is_found(body: str) -> None:
@@ -172,6 +240,8 @@ def test_reading_of_a_text_is_found(body: str) -> None:
     "body",
     [
         "found = 'Insufficient' in event.message",
+        "found = 'had untolerated taint' in condition.message",
+        "found = call.verb == 'rollout status'",
         "found = risk.code is RiskCode.STUCK",
         "rows = [row for row in rows if row.label is not Label.NOTE]",
         "text = f'{risk.clause}: {risk.cause}' if risk.cause else risk.clause",
