@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.findings.sets import COMPLETE, document, node, workload
-from tests.input.repository.trees import check, commit, deployment, needs_git, write
+from tests.input.repository.trees import check, commit, deployment, needs_git, needs_programs, write
 from tests.questions import ask
 
 
@@ -99,3 +99,24 @@ def test_doubts_of_one_kind_stay_apart_if_they_name_other_objects():
 
     doubts = answer["assessment"]["doubts"]
     assert [name["name"] for doubt in doubts for name in doubt["objects"]] == ["a", "b"]
+
+
+@needs_git
+@needs_programs
+@pytest.mark.parametrize(("has_it", "gets_it"), ["ab", "ba"])
+def test_error_that_one_cluster_inherits_still_fails_if_it_is_new_in_another(has_it, gets_it):
+    with_hook = "resources: [../../web, ../../hook]"
+    commit(
+        {
+            "hook/job.yaml": with_limit("512m"),
+            "hook/kustomization.yaml": "resources: [job.yaml]",
+            "web/web.yaml": deployment(),
+            "web/kustomization.yaml": "resources: [web.yaml]",
+            f"clusters/{has_it}/kustomization.yaml": with_hook,
+            f"clusters/{gets_it}/kustomization.yaml": "resources: [../../web]",
+        }
+    )
+    write({"web/web.yaml": deployment(memory="128Mi")})
+    write({f"clusters/{gets_it}/kustomization.yaml": with_hook})
+
+    assert check(".", "--base-ref=HEAD", "--no-cluster").code == 1

@@ -261,7 +261,9 @@ def _merge_findings(
     groups: dict[object, tuple[Finding, list[str]]] = {}
     for report, cluster in zip(reports, clusters, strict=True):
         for finding in report.findings:
-            key = finding.key, finding.message, finding.points_at
+            # The same text can be an inherited warning in one cluster, and an error in another.
+            gravity = finding.severity, finding.assessment.verdict, bool(finding.harmed)
+            key = finding.key, finding.message, finding.points_at, gravity
             _, names = groups.setdefault(key, (finding, []))
             names.append(cluster.name)
     for finding, names in groups.values():
