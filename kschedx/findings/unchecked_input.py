@@ -45,7 +45,7 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
         name = ObjectName(item.tool, "", item.folder)
         origin = not_checked_origin(name, item.why or MUST_BE_RENDERED, "")
         finding = _finding_on_input(_not_rendered_doubt(origin), item.source, item.render_command)
-        if item.why.endswith("does not exist"):
+        if item.lacks_path:
             finding = _with_fix(finding, _FIX_FOR_MISSING_PATH, "the finding goes away")
         elif item.hint:
             finding = _with_fix(finding, capitalized(item.hint), "it is rendered with them")

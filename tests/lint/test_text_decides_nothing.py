@@ -78,9 +78,7 @@ They look for no words, but only the text has all the amounts and names that may
 key would take a new problem for a known one, and so would a text that loses a name or an amount:
 tests/findings/test_same_problem.py has cases of that. Do not add to them.
 """
-LOOK_FOR_WORDS = {"findings/unchecked_input.py: unchecked_input"}
-"""The functions that choose a fix by a phrase. Do not add to them."""
-ALLOWED = FOR_DISPLAY | ASK_IF_UNCHANGED | LOOK_FOR_WORDS
+ALLOWED = FOR_DISPLAY | ASK_IF_UNCHANGED
 
 
 def last_name(node: ast.AST) -> str:

@@ -70,6 +70,8 @@ class Unrendered(Record):
     """Whether rendering has failed because a program such as helm is missing or unusable."""
     hint: str = ""
     """What the user can do about the failure; often empty."""
+    lacks_path: bool = False
+    """Whether rendering has failed because the input names a file or folder that is missing."""
 
     def fails_like(self, other: Self) -> bool:
         """Return whether both have the same fault, which may have moved to another line."""

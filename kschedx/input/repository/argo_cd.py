@@ -227,7 +227,7 @@ def _build_of_source(source: _ApplicationSource, context: Context) -> Build:
     if source.spec.get("chart"):
         return _helm_build(source, context)
     if not tree.is_folder(folder):
-        raise RenderError(f"its path {folder} does not exist")
+        raise RenderError(f"its path {folder} does not exist", lacks_path=True)
     # Argo CD lets these files in the folder override the settings of the source.
     names = ".argocd-source.yaml", f".argocd-source-{source.application.name.name}.yaml"
     overrides = [first_mapping(tree.file(join_in_tree(folder, name)), name) for name in names]
@@ -406,7 +406,7 @@ def _files_of_entry(source: _ApplicationSource, path: str, context: Context) -> 
         raise OutOfReachError(UNKNOWN_VARIABLE)
     files = list(filter(None, map(tree.file, _expand_glob(tree, path))))
     if not files and not value_at(source.spec, "helm.ignoreMissingValueFiles"):
-        raise RenderError(f"its file of values {path} does not exist")
+        raise RenderError(f"its file of values {path} does not exist", lacks_path=True)
     if any(is_encrypted(file.content) for file in files):
         raise OutOfReachError(ENCRYPTED)
     return files

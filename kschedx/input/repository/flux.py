@@ -58,7 +58,7 @@ def builds_of_kustomization(item: Item, source: Source, context: Context) -> lis
     path = source_path((variables or Variables({})).substitute_in_text(text_at(spec, "path")))
     tree = source_tree(item, mapping_or_empty(spec.get("sourceRef")), path, context)
     if not tree.is_folder(path):
-        raise RenderError(f"its path {path} does not exist")
+        raise RenderError(f"its path {path} does not exist", lacks_path=True)
     content = _kustomization_content(spec, tree, path)
     downloads = context.tools.downloads
     server = context.tools.server

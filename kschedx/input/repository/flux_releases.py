@@ -222,7 +222,9 @@ def _chart_from_spec(
     tree = source_tree(owner, source_ref, source_path(chart), context)
     files = [tree.file(source_path(path)) for path in paths]
     if None in files and not spec.get("ignoreMissingValuesFiles"):
-        raise RenderError(f"its file of values {paths[files.index(None)]} does not exist")
+        raise RenderError(
+            f"its file of values {paths[files.index(None)]} does not exist", lacks_path=True
+        )
     return local_chart(tree, source_path(chart)), list(filter(None, files))
 
 

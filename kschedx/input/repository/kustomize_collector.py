@@ -443,7 +443,9 @@ class KustomizeCollector:
             if self._absent and self._absent.may_be_written(target.path):
                 why = f"{target.path} exists only once the pipeline has written it"
                 raise OutOfReachError(why, _WRITE_FILE_FIRST)
-            raise RenderError(f"{referrer.path} names {target.path}, which does not exist")
+            raise RenderError(
+                f"{referrer.path} names {target.path}, which does not exist", lacks_path=True
+            )
         if is_encrypted(file.content):
             raise OutOfReachError(ENCRYPTED)
         return file

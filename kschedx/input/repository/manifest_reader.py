@@ -354,8 +354,10 @@ class ManifestReader:
             qualified_name = f"{name.namespace}/{name.name}" if name.namespace else name.name
             lacks_program = isinstance(output.error, SetupError)
             hint = self._hint_on_values(build) if may_lack_values(build, output.error) else ""
+            lacks_path = isinstance(output.error, RenderError) and output.error.lacks_path
+            why = str(output.error)
             yield Unrendered(
-                name.kind, qualified_name, source, str(output.error), lacks_program, hint
+                name.kind, qualified_name, source, why, lacks_program, hint, lacks_path
             )
 
     def _hint_on_values(self, chart: Build) -> str:

@@ -40,6 +40,11 @@ class ExcludedError(NotRenderedError):
 class RenderError(NotRenderedError):
     """Rendering has failed, for example in helm. `check` reports the error `not-rendered`."""
 
+    def __init__(self, why: str, *, lacks_path: bool = False) -> None:
+        super().__init__(why)
+        self.lacks_path = lacks_path
+        """Whether the failure is a reference to a file or folder that does not exist."""
+
 
 class ParseError(RenderError):
     """A file of a chart has a syntax error, so it fails with any values."""

@@ -108,6 +108,18 @@ def test_the_message_of_kustomize_keeps_the_name_of_the_object():
     assert "merging from generator: ConfigMap web-settings does not exist" in message
 
 
+@pytest.mark.parametrize(
+    ("rest", "lacks_path"),
+    [(", gone.yaml]", True), ("]\nconfigMapGenerator: [{name: settings, behavior: merge}]", False)],
+)
+def test_only_a_missing_path_gets_the_fix_to_restore_it(rest, lacks_path):
+    write(FINE | overlay(rest))
+
+    (finding,) = report(*ALL)["findings"]
+
+    assert finding["remedy"].startswith("Restore that path") is lacks_path
+
+
 def test_the_copies_of_other_projects_are_checked_only_if_named_or_included():
     copies = {"vendor/a/kustomization.yaml": "resources: [a.yaml]", "vendor/a/a.yaml": faulty("a")}
     write(FINE | copies)
