@@ -89,3 +89,31 @@ def test_way_out_warns_if_the_new_workload_has_fewer_replicas(shop):
     out = shop.ask("check", "new.yaml", new=as_list([new]), base=base)[1]
 
     assert re.search(r"Harm .*scaled down.* replicas to 3", " ".join(out.split()))
+
+
+def service(**selector: str) -> dict:
+    spec = {"selector": selector, "ports": [{"port": 80}]}
+    return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "front"}, "spec": spec}
+
+
+@pytest.mark.parametrize("kind", ["StatefulSet", "Deployment"])
+@pytest.mark.parametrize(
+    ("old", "new", "is_lost"),
+    [
+        (service(app="web", chart="v1"), service(app="web", chart="v1"), True),
+        (service(app="web", chart="v1"), service(app="web", chart="v2"), False),
+        (service(app="web"), service(app="web"), False),
+        (service(app="other", chart="v1"), service(app="other", chart="v1"), False),
+    ],
+    ids=["left-behind", "changed-too", "stable-selector", "of-other-pods"],
+)
+def test_way_out_names_a_service_that_loses_the_pods(tmp_path, kind, old, new, is_lost):
+    before, after = (web(kind, {"app": "web", "chart": chart}) for chart in ("v1", "v2"))
+    (base := tmp_path / "old.json").write_text(as_list([before, old]))
+    (change := tmp_path / "new.json").write_text(as_list([after, new]))
+
+    out = output_of("check", str(change), f"--base={base}", "--no-cluster", "-nprod")
+
+    harm = "Harm Service front loses the pods of web until it no longer selects chart=v1"
+    assert "without its pods" in out
+    assert (harm in " ".join(out.split())) == is_lost

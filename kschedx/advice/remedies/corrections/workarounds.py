@@ -23,16 +23,19 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trial import Proof
 from kschedx.advice.wording.outcome_rows import recreation_rows
 from kschedx.base.record import Record, replace
+from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, delete_objects, without_pods_of
 from kschedx.changes.deploy.manifests.simulated import ManifestApply, SimulatedApply
 from kschedx.changes.deploy.target import NEW, Target
 from kschedx.changes.detection.refusals.claim_expansion import plan_claim_expansion
+from kschedx.model.api.core import Service
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import SelectorError, parse_label_selector
 from kschedx.model.api.storage import SHARED_MODES, PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.webhooks import selects
 from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
@@ -46,7 +49,7 @@ from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.model.snapshot.snapshot import key_of
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.end_state import read_outcome
 from kschedx.replay.simulate.world import World
@@ -135,9 +138,43 @@ def workarounds(plan: ApplyPlan, control_plane: ControlPlane) -> Mapping[ObjectN
         failed = [name for name, workaround in chosen.items() if not _works(workaround, applied)]
         with_other_choice = [name for name in failed if len(remaining[name]) > 1]
         if not with_other_choice:
-            return {name: _as_fix(workaround, applied) for name, workaround in chosen.items()}
+            break
         for name in with_other_choice:
             remaining[name].pop(0)
+
+    fixes = {}
+    for target in plan.targets:
+        if workaround := chosen.get(target.shown_name):
+            harms = _harms_to_services(target, plan, applied.world.snapshot)
+            workaround = replace(workaround, drawbacks=(*workaround.drawbacks, *harms))
+            fixes[target.shown_name] = _as_fix(workaround, applied)
+    return fixes
+
+
+def _harms_to_services(target: Target, plan: ApplyPlan, after: Snapshot) -> Iterator[str]:
+    """Yield a clause for each Service that selects a label which the target's new template drops.
+
+    The detector of lost traffic cannot report this: it sees the refused change, in which the pods
+    keep their labels. `after` is the cluster after the workaround and the apply.
+    """
+    old = as_rollable(target.before) if target.before else None
+    if old is None:
+        return
+    dropped = old.template.metadata.labels.items() - target.template.metadata.labels.items()
+    if not dropped:
+        return
+    pods = _OldPods.of(old, plan).items
+    for key, service in sorted(after.in_namespace(Service, old.namespace).items()):
+        stale = sorted(dropped.intersection(service.spec.selector.items()))
+        stored = plan.before.get(Service, key)
+        if not stale or stored is None or service.spec.type == "ExternalName":
+            continue
+        if any(selects(stored, pod) for pod in pods):
+            labels = join_few_names([f"{label}={value}" for label, value in stale])
+            yield (
+                f"Service {service.name} loses the pods of {old.name} "
+                f"until it no longer selects {labels}"
+            )
 
 
 def _plan_after_commands(plan: ApplyPlan, chosen: Mapping[ObjectName, _Workaround]) -> ApplyPlan:
