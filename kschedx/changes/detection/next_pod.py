@@ -226,6 +226,10 @@ class NextPod(Record, dict=True):
             return Summary(reason, rows, symptom="a new pod would stay Pending")
         if self.lack and self.lack.is_certain and self.gets_node is not False:
             return Summary(self.lack.clause)
+        return self.why_no_node()
+
+    def why_no_node(self) -> Summary:
+        """Explain why the pod would get no node."""
         # The further obstacles are added to the risk, which knows what the change writes.
         summary = pending_summary(self.evidence(), name="", lists_obstacles=False)
         return replace(summary, symptom="a new pod would stay Pending")

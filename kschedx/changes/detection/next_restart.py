@@ -16,6 +16,7 @@ from kschedx.base.words import join_few_names
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.changes.detection.failed_starts import doubt_code
 from kschedx.changes.detection.next_pod import NextPod, ScaleUps
+from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object, ObjectMeta
@@ -24,9 +25,11 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
+from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
+from kschedx.model.cluster.nodes.daemon_pods import why_excluded
 from kschedx.model.cluster.startup.pod_starts import PodStart
 from kschedx.model.cluster.startup.required_objects import worst_lost_requirement
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
@@ -126,6 +129,20 @@ class Restart(NextPod):
             start = PodStart(item, self.pod.pod.spec, stored, world.snapshot)
             return next(iter(start.obstacles()), None)
         return worst_lost_requirement(item, world.snapshot)
+
+    def why_no_node(self) -> Summary:
+        summary = super().why_no_node()
+        node = self.cluster.nodes.get(self.old.node)
+        if node is None or not isinstance(self.source, DaemonSet):
+            return summary
+        # The DaemonSet controller checks a node's taints and labels itself, and creates no pod for
+        # a node that they rule out. Upstream: NodeShouldRunDaemonPod.
+        exclusion = why_excluded(self.source, node)
+        if exclusion is None:
+            return summary
+        reason, _ = exclusion
+        symptom = f"no new pod would be created on {node.name}"
+        return replace(summary, symptom=symptom, cause=f"the DaemonSet {reason}")
 
 
 class _NodeChange(NamedTuple):

@@ -143,3 +143,19 @@ def test_pods_that_could_not_be_replaced_before_are_not_the_fault_of_the_change(
     report = cluster.report("try --no-fixes kubectl set image sts/db *=db:2")
 
     assert risks_of(report) == {"held default/db"}
+
+
+@pytest.mark.parametrize(
+    ("workload", "symptom"),
+    [
+        (daemon_set, "no new pod would be created on n1: the DaemonSet does not tolerate"),
+        (deployment, "a new pod would stay Pending"),
+    ],
+)
+def test_a_daemon_set_creates_no_pod_for_a_node_with_a_new_taint(workload, symptom, tmp_path):
+    cluster = ClusterFile(tmp_path, node("n1", "4"), *workload("agent", "1", "n1"))
+
+    report = cluster.report("try --no-fixes kubectl taint node n1 team=ops:NoSchedule")
+
+    assert risks_of(report) == {"no-restart default/agent"}
+    assert symptom in report["assessment"]["risks"][0]["message"]
