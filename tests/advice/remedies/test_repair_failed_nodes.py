@@ -1,6 +1,8 @@
 """Failed nodes are marked as out of service, so that the pods which they hold come back."""
 
-from tests.advice.cards import asked
+import pytest
+
+from tests.advice.cards import asked, output_of
 from tests.replay.simulate.clusters import deployment, node, stateful_set
 
 
@@ -17,3 +19,21 @@ def test_pod_of_a_deployment_is_replaced_without_a_repair():
 
     assert card.shown
     assert "repair-failed-nodes" not in card.mentioned
+
+
+@pytest.mark.parametrize(
+    ("volumes", "danger"),
+    [
+        ([], "a pod run beside its replacement"),
+        ([{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}], "two pods write one"),
+    ],
+)
+def test_out_of_service_warns_of_two_writers_only_if_a_pod_has_a_claim(volumes, danger):
+    dead = node("n1")
+    dead["status"]["conditions"] = [{"type": "Ready", "status": "Unknown"}]
+    dead["spec"] = {"taints": [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]}
+    items = [dead, node("n2"), *stateful_set("db", "1", "n1", volumes=volumes)]
+
+    out = output_of(items, "why", "sts/db")
+
+    assert f"a forced deletion lets {danger}" in " ".join(out.split())

@@ -262,7 +262,12 @@ def dead_node_steps(
         look_for="since when it does not report, and its last events",
         remedy=RemedyKind.OPEN_NODE,
     )
-    harm = "if the machine still runs, this or a forced deletion lets two pods write one volume"
+    # The taint removes all pods of the node, and not only those of the subject.
+    pods = (pod for pod in evidence.snapshot.all(Pod).values() if pod.spec.node_name == node)
+    danger = "a pod run beside its replacement"
+    if any(writable_claims(pod.spec) for pod in pods):
+        danger = "two pods write one volume"
+    harm = f"if the machine still runs, this or a forced deletion lets {danger}"
     step = ManualStep(
         f"Switch the machine of {node} off, and only then taint it as out of service",
         (Row(Label.HARM, harm),),
