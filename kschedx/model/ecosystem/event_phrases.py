@@ -41,6 +41,8 @@ NO_CAPACITY: Final = "InsufficientCapacityError"
 """The reason with which Karpenter reports a launch that the cloud has refused."""
 NO_TYPES: Final = "NoCompatibleInstanceTypes"
 """The reason with which Karpenter reports a NodePool that has no available offering."""
+NO_QUOTA_FOR_SCOPES: Final = "insufficient quota to match these scopes"
+"""The API server's refusal of a pod that it admits only under a ResourceQuota with some scope."""
 KARPENTER_COMPONENTS: Final = ("karpenter", "eks-auto-mode/compute")
 """The source components of Karpenter's events.
 
@@ -370,6 +372,7 @@ PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = {
     Meaning.QUOTA: (
         "exceeded quota: {},",
         "failed quota: {}:",
+        NO_QUOTA_FOR_SCOPES,
         "quota",
         "VcpuLimitExceeded",
         "VolumeLimitExceeded",

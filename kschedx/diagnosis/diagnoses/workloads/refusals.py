@@ -32,8 +32,10 @@ from kschedx.model.cluster.admission.pod_creation import (
 from kschedx.model.cluster.admission.quotas import QuotaRefusal, counted_resource
 from kschedx.model.cluster.admission.reported_refusals import (
     CREATION_REFUSED,
+    NEEDS_SCOPED_QUOTA,
     REFUSAL_KINDS,
     RefusalKind,
+    lacks_scoped_quota,
     quota_demands_amounts,
     refusal_in,
 )
@@ -336,7 +338,14 @@ class QuotaExceeded(Refused):
     remedy = "Make {it} allow {them}, or lower what the namespace uses"
     look_for = "Used and Hard of each resource"
 
+    def is_quota_missing(self, evidence: Evidence) -> bool:
+        """Return whether the pods are refused for lack of a quota with their scope."""
+        report = self.refusal(evidence).report
+        return report is not None and lacks_scoped_quota(report)
+
     def reason(self, evidence: Evidence) -> str:
+        if self.is_quota_missing(evidence):
+            return self.fill_template(NEEDS_SCOPED_QUOTA, evidence)
         if quota_requires_amounts(evidence) and not isinstance(
             not_created_cause(evidence, self.code), QuotaRefusal
         ):

@@ -22,7 +22,7 @@ from kschedx.model.cluster.admission.webhooks import has_endpoint, webhooks_name
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.nodes.node_kinds import is_openshift
 from kschedx.model.cluster.status.events import ReportedMessage
-from kschedx.model.ecosystem.event_phrases import Meaning
+from kschedx.model.ecosystem.event_phrases import NO_QUOTA_FOR_SCOPES, Meaning
 from kschedx.model.snapshot.admission.pod_security import (
     ENFORCE_LABEL,
     SecurityLevel,
@@ -55,6 +55,10 @@ class RefusalKind(NamedTuple):
         return f"{self.noun} {name}" if name else f"{self.article} {self.noun}"
 
 
+NEEDS_SCOPED_QUOTA: Final = (
+    "the API server admits {them} only under a ResourceQuota for their scope"
+)
+"""The template of the reason if `lacks_scoped_quota` holds, in place of `RefusalKind.cause`."""
 _MISSING = "{it} does not exist"
 _DENIES = "{it} denies {them}"
 REFUSAL_KINDS: Final = {
@@ -88,7 +92,8 @@ def refusal_in(report: ReportedMessage) -> CreationRefusal:
     """Return the refusal that a controller's condition or event describes."""
     code, name = _classify(report)
     kind = REFUSAL_KINDS[code]
-    message = kind.cause.format(it=kind.name_object(name), them="new pods")
+    cause = NEEDS_SCOPED_QUOTA if lacks_scoped_quota(report) else kind.cause
+    message = cause.format(it=kind.name_object(name), them="new pods")
     return CreationRefusal(code, message, name=name, report=report)
 
 
@@ -104,6 +109,16 @@ def quota_demands_amounts(report: ReportedMessage) -> bool:
     """Return whether a quota has refused a pod because it lacks requests or limits."""
     phrase = report.phrase(Meaning.QUOTA)
     return phrase is not None and phrase.template.startswith("failed quota")
+
+
+def lacks_scoped_quota(report: ReportedMessage) -> bool:
+    """Return whether a pod was refused because its namespace had no quota with a required scope.
+
+    No quota is full then. The API server's `limitedResources` demand that one exists, as GKE's do
+    for the system PriorityClasses.
+    """
+    phrase = report.phrase(Meaning.QUOTA)
+    return phrase is not None and phrase.template == NO_QUOTA_FOR_SCOPES
 
 
 def refusal_still_applies(

@@ -279,6 +279,8 @@ class QuotaExceededProposer(RefusedProposer):
     remedy_kind = RemedyKind.RAISE_LIMIT
 
     def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
+        if not self.diagnosis.name:  # a diff has to say which object it changes
+            return step
         refusal = self.diagnosis.refusal(evidence)
         if isinstance(refusal, QuotaRefusal):
             # `need` is 0 if the pod omits a required amount, which no higher limit would cure.
@@ -299,6 +301,9 @@ class QuotaExceededProposer(RefusedProposer):
         return replace(step, diff=diff)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
+        if self.diagnosis.is_quota_missing(evidence):
+            yield _create_scoped_quota_step(evidence)
+            return
         quota = self.diagnosis.name
         (usual_step,) = super().manual_steps(evidence)
         refusal = not_created_cause(evidence, self.diagnosis.code)
@@ -327,6 +332,30 @@ class QuotaExceededProposer(RefusedProposer):
         else:
             action = "Set these requests or limits in every container, or add a LimitRange"
             yield defaults_step or replace(usual_step, action=action)
+
+
+def _create_scoped_quota_step(evidence: Evidence) -> ManualStep:
+    """Return the advice for pods that the API server admits only under a quota with their scope."""
+    namespace = evidence.pod.namespace
+    priority_class = evidence.pod.spec.priority_class_name
+    recorded = recorded_refusal(evidence)
+    create = partial(unblocking_step, remedy=RemedyKind.CREATE_MISSING)
+    # The message lists the scopes, as in "[{PriorityClass In [high]}]". Saved snapshots drop them.
+    scopes = set(re.findall(r"\{(\w+) ", recorded.text)) if recorded else set()
+    if scopes != {"PriorityClass"} or not priority_class:
+        selector = "--field-selector=reason=FailedCreate"
+        check = checks.get("events", "-n", namespace, selector, look_for="the scopes")
+        action = f"Create a ResourceQuota in namespace {namespace} with the scopes of the refusal"
+        return create(action).with_check(check)
+
+    scope = {"scopeName": "PriorityClass", "operator": "In", "values": [priority_class]}
+    # The quota only has to exist, so its limit is one that few namespaces reach.
+    spec = {"hard": {"pods": "1000"}, "scopeSelector": {"matchExpressions": [scope]}}
+    return create(
+        f"Create a ResourceQuota for PriorityClass {priority_class} in namespace {namespace}",
+        (Row(Label.ASK, "an administrator, whether this namespace may use that priority"),),
+        diff=new_object_diff("ResourceQuota", f"{namespace}/{priority_class}", spec),
+    )
 
 
 def _needed_limit(refusal: QuotaRefusal, evidence: Evidence) -> str:
