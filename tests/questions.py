@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from unittest import mock
 
-from kschedx.answers.manifests.check import check
+from kschedx.answers.manifests.check import check_cluster
+from kschedx.answers.manifests.check_result import CheckResult
 from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.base.parallel import map_sequentially
 from kschedx.base.record import replace
@@ -18,7 +19,6 @@ from kschedx.base.work import work_done
 from kschedx.cli.main import run
 from kschedx.input.files.load import read_files
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.check import CheckReport
 from kschedx.output.reports.why import WhyReport
 from tests.case_files import FIXTURES, INCIDENT_CASES, KUEUE_CASES, REPORT_CASES
 from tests.cases.clusters import cluster_file
@@ -113,10 +113,10 @@ def shared_reading() -> Iterator[None]:
 def check_without_fixes() -> Iterator[None]:
     """Let `check` search for no fixes. That is most of its work, and it has no such option."""
 
-    def only_findings(*arguments: Any, **options: Any) -> CheckReport:
-        return check(*arguments, **options | {"with_fixes": False})
+    def only_findings(*arguments: Any, **options: Any) -> CheckResult:
+        return check_cluster(*arguments, **options | {"with_fixes": False})
 
-    with mock.patch("kschedx.cli.commands.check_run.check", only_findings):
+    with mock.patch("kschedx.cli.commands.check_run.check_cluster", only_findings):
         yield
 
 

@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.answers.manifests.check import check
+from kschedx.answers.manifests.check import check_cluster
+from kschedx.answers.manifests.check_result import check_report
 from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
 from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.answers.question.setup import Setup, set_up
@@ -23,6 +24,7 @@ from kschedx.changes.scenarios.rollout.change import (
     default_change,
     rollables,
 )
+from kschedx.findings.settings import CheckSettings
 from kschedx.input.files.load import apply_server_defaults
 from kschedx.input.files.manifests import Manifests
 from kschedx.input.files.settings_file import read_value
@@ -131,7 +133,8 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
     base, restart = _manifests(item, snapshot, file)
     changes = {"check of no change": base, "check of a restart": restart}
     for command, new in changes.items():
-        report = check(snapshot, ManifestChange(new, base), setup, with_fixes=False)
+        result = check_cluster(snapshot, ManifestChange(new, base), setup, with_fixes=False)
+        report = check_report(result, CheckSettings())
         if all(finding.object.name != item.name for finding in report.findings):
             yield command
 

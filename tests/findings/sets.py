@@ -7,7 +7,8 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from kschedx.answers.manifests.check import check
+from kschedx.answers.manifests.check import check_cluster
+from kschedx.answers.manifests.check_result import check_report
 from kschedx.answers.question.setup import set_up
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange
@@ -127,7 +128,9 @@ def report(
     accepted: list[Finding] | None = None,
 ) -> CheckReport:
     setup = set_up(stated=snapshot.version)
-    whole = check(snapshot, ManifestChange(new, base), setup, settings, accepted or ())
+    settings = settings or CheckSettings()
+    result = check_cluster(snapshot, ManifestChange(new, base), setup, settings, accepted or ())
+    whole = check_report(result, settings)
     # These clusters lack variables and commands. test_assumptions.py is about that.
     return replace(
         whole, findings=tuple(f for f in whole.findings if f.about != "possible rollout")

@@ -21,7 +21,6 @@ REPORT_TYPE = re.compile(r"(\w*Report|RolloutList|NodeCaseList|PreemptionDryRun|
 REPORT_NAME = re.compile(r"(^|_)(reports?|answer|preview)$")
 
 VIEWS = {
-    "cli/commands/check.py: _add_options_to_commands",
     "cli/commands/check.py: _with_repository_paths",
     "output/reports/score.py: with_best_nodes",
     "output/reports/why.py: for_people",
@@ -29,15 +28,7 @@ VIEWS = {
 """The functions that adapt a report to where it is shown. They change no result."""
 WORK_LIMIT = {"answers/question/limited.py: with_work_limit"}
 """The decorator that notes which searches were cut short, so that no answer can forget to."""
-STAGES_OF_CHECK = {
-    "answers/manifests/check_repository.py: _merge_reports",
-    "answers/manifests/check_repository.py: merge_reports",
-    "answers/manifests/uncertain_errors.py: downgrade_uncertain_errors",
-    "cli/commands/check.py: _write_baseline",
-    "cli/commands/check_run.py: answer",
-}
-"""The functions that make the report on a repository from those on its clusters. Add none."""
-ALLOWED = VIEWS | WORK_LIMIT | STAGES_OF_CHECK
+ALLOWED = VIEWS | WORK_LIMIT
 
 
 def functions_in(node: ast.Module | ast.ClassDef) -> Iterator[tuple[str, ast.FunctionDef]]:

@@ -11,6 +11,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import partial
 
+from kschedx.answers.manifests.check_result import (
+    CheckedApply,
+    CheckNotes,
+    CheckResult,
+    check_report,
+    worst_outcome,
+)
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.base.words import join_names
@@ -45,8 +52,13 @@ from kschedx.model.snapshot.snapshot import Snapshot, Source
 from kschedx.output.reports.check import CheckReport
 
 
+def check(snapshot: Snapshot, change: ManifestChange, setup: Setup) -> CheckReport:
+    """Return the report on one cluster, with the default settings and no baseline."""
+    return check_report(check_cluster(snapshot, change, setup), CheckSettings())
+
+
 @with_work_limit
-def check(  # noqa: PLR0913
+def check_cluster(  # noqa: PLR0913
     snapshot: Snapshot,
     change: ManifestChange,
     setup: Setup,
@@ -54,7 +66,7 @@ def check(  # noqa: PLR0913
     accepted: Sequence[Finding] = (),
     *,
     with_fixes: bool = True,
-) -> CheckReport:
+) -> CheckResult:
     """Check what problems a change to the manifests would cause in a cluster.
 
     Findings that the previous manifests (--base) already have are left out. So are the findings in
@@ -104,32 +116,27 @@ def check(  # noqa: PLR0913
         *(() if reported else unasked_policy_notes(plan.writes, snapshot)),
         *notes_on_additions(additions),
     )
-    return CheckReport(
+    known = tuple(finding.message for finding in settings.apply_to(in_base))
+    apply = CheckedApply(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         node_count=len(snapshot.all(Node)),
         cluster_assumed=is_cluster_assumed,
-        checked=_list_checked_objects(applied, new),
-        findings=tuple(sorted(reported, key=lambda finding: finding.order)),
-        # CheckOutcome lists its values from worst to best, so this is the worst outcome.
-        outcome=min(
-            map(outcome_of, new), key=list(CheckOutcome).index, default=CheckOutcome.PASSES
-        ),
-        strictness=settings.fail_on,
-        assumptions=assumptions_of(plan.sync.writes.values(), (), snapshot),
-        accepted=accepted_count,
-        in_base=len(settings.apply_to(in_base)),
-        known=tuple(finding.message for finding in settings.apply_to(in_base)),
         compared_to_base=change.base is not None,
+        outcome=worst_outcome(map(outcome_of, new)),
+        checked=_list_checked_objects(applied, new),
         not_checked=tuple(sorted({f.object for f in new if f.leaves_unchecked})),
         deleted=tuple(sorted(map(ObjectName.of, plan.pruned))),
         rolled_out=tuple(target.shown_name for target in applied.targets if _rolls_out(target)),
         seem_unchanged=plan.seem_unchanged,
-        additions=additions,
-        limits=limits,
-        skipped=manifests.skipped_notes,
-        notes=(*manifests.skipped_notes, *plan.notes(), *limits, *_batch_scheduler_notes(applied)),
+        assumptions=assumptions_of(plan.sync.writes.values(), (), snapshot),
+        in_base=len(known),
+        known=known,
     )
+    all_notes = (*manifests.skipped_notes, *plan.notes(), *limits, *_batch_scheduler_notes(applied))
+    notes = CheckNotes(all_notes, limits, manifests.skipped_notes, additions)
+    findings = tuple(sorted(reported, key=lambda finding: finding.order))
+    return CheckResult(findings, accepted_count, apply, notes)
 
 
 def _list_checked_objects(

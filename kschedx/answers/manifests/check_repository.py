@@ -2,23 +2,21 @@
 
 A repository may deploy to several clusters, such as `overlays/staging` and `overlays/prod`. This
 module renders it into one change of manifests for each cluster. The caller checks each change, and
-`RenderedRepository.merge_reports` merges the results into one report. A "root" is a folder or file
+`RenderedRepository.merge_results` merges what these checks have found. A "root" is a folder or file
 from which rendering starts, and the "base" is the version before the change.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
-from itertools import chain
-from typing import TypeVar
 
+from kschedx.answers.manifests.check_result import CheckedApply, CheckNotes, CheckResult, distinct
 from kschedx.answers.manifests.finding_places import FindingPlaces
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_all, join_names, no_progress
 from kschedx.changes.deploy.manifests.plan import ManifestChange
-from kschedx.changes.detection.new_pods.additions import notes_on_additions
-from kschedx.findings.findings import CheckOutcome, Finding
+from kschedx.findings.findings import Finding
 from kschedx.input.files.manifests import Manifests
 from kschedx.input.files.unrendered import Unrendered
 from kschedx.input.repository.accounts import list_repository_parts
@@ -34,10 +32,8 @@ from kschedx.input.repository.roots import FILE
 from kschedx.input.repository.surroundings import UnchangedBuilds
 from kschedx.input.repository.tree import Tree
 from kschedx.model.api.release import Release
-from kschedx.output.reports.check import CheckReport, Coverage
+from kschedx.output.reports.check import Coverage
 from kschedx.rows.row import Label, Row
-
-T = TypeVar("T")
 
 
 class RepositoryQuestion(Record):
@@ -154,29 +150,43 @@ class RenderedRepository:
     def manifests(self) -> list[Manifests]:
         return [change.manifests for change in self.changes]
 
-    def merge_reports(self, reports: Sequence[CheckReport]) -> CheckReport:
-        """Merge the reports of the clusters, given in the order of `clusters`, into one.
+    def merge_results(self, results: Sequence[CheckResult]) -> CheckResult:
+        """Merge the results of the clusters, given in the order of `clusters`, into one.
 
         Its findings point at the source lines that a person would edit, not at rendered output.
         """
-        findings = [finding for report in reports for finding in report.findings]
-        places = FindingPlaces(self.origins, self.patcher, findings)
-        placed = []
-        for report, cluster in zip(reports, self.clusters, strict=True):
-            with_places = tuple(places.locate(finding, cluster) for finding in report.findings)
-            placed.append(replace(report, findings=with_places))
+        all_findings = [finding for result in results for finding in result.findings]
+        places = FindingPlaces(self.origins, self.patcher, all_findings)
+        placed = [
+            tuple(places.locate(finding, cluster) for finding in result.findings)
+            for result, cluster in zip(results, self.clusters, strict=True)
+        ]
+        if len(results) == 1:
+            findings, apply, notes = placed[0], results[0].apply, results[0].notes
+        else:
+            merged = _merge_findings(placed, self.clusters)
+            findings = tuple(sorted(merged, key=lambda finding: finding.order))
+            apply = CheckedApply.across([result.apply for result in results])
+            notes = CheckNotes.across([result.notes for result in results])
+        checked_cluster_count = sum(bool(result.apply.checked) for result in results)
+        parts = list_repository_parts(self.question.repository, self._all_roots, self.clusters)
+        return CheckResult(
+            findings=findings,
+            accepted=sum(result.accepted for result in results),
+            apply=apply,
+            notes=self._with_notes_on_skipped_parts(notes),
+            cut_short=distinct(result.cut_short for result in results),
+            coverage=Coverage.of(parts, checked_cluster_count or 1),
+        )
+
+    def _with_notes_on_skipped_parts(self, notes: CheckNotes) -> CheckNotes:
         repository = self.question.repository
-        checked_cluster_count = sum(bool(report.checked) for report in reports)
-        parts = list_repository_parts(repository, self._all_roots, self.clusters)
-        coverage = Coverage.of(parts, checked_cluster_count or 1)
-        report = replace(_merge_reports(placed, self.clusters), coverage=coverage)
         if names := join_names(list(map(repository.display_path, repository.unlisted_manifests))):
             note = f"skipped files that the kustomization beside them does not list: {names}"
-            report = replace(report, skipped=(*report.skipped, note), notes=(*report.notes, note))
+            notes = notes.with_skipped(note)
         if names := join_names([repository.display_path(root.folder) for root in self._variants]):
-            note = f"skipped other overlays of the same workloads: {names}"
-            report = replace(report, limits=(*report.limits, note), notes=(*report.notes, note))
-        return report
+            notes = notes.with_limit(f"skipped other overlays of the same workloads: {names}")
+        return notes
 
 
 def _with_errors(manifests: Manifests, errors: Sequence[Unrendered]) -> Manifests:
@@ -199,68 +209,13 @@ def _without_notes_on_broken_files(changes: Sequence[ManifestChange]) -> Iterato
         yield replace(change, manifests=replace(change.manifests, unread=unread))
 
 
-def _merge_reports(
-    reports: Sequence[CheckReport], clusters: Sequence[ClusterBuilds]
-) -> CheckReport:
-    """Return one report for all clusters, in which no finding or note is repeated."""
-    if len(reports) <= 1:
-        return reports[0]
-
-    def distinct(get_values: Callable[[CheckReport], Iterable[T]]) -> tuple[T, ...]:
-        """Return the values of one field from all reports, in order and without duplicates."""
-        return tuple(dict.fromkeys(chain.from_iterable(map(get_values, reports))))
-
-    findings = _merge_findings(reports, clusters)
-    # Several clusters are only checked with made-up nodes, and each report's first limit says
-    # what was assumed about them. The longest of these notes stands for all.
-    assumed = max((report.limits[0] for report in reports), key=len)
-    # Several clusters often make the same assumption, each for other workloads.
-    additions = distinct(lambda report: report.additions)
-    addition_notes = tuple(notes_on_additions(additions))
-
-    def other_notes(report: CheckReport, notes: Iterable[str]) -> Iterator[str]:
-        """Return `notes` without those of the report that were merged above."""
-        merged = {report.limits[0], *notes_on_additions(report.additions)}
-        return (note for note in notes if note not in merged)
-
-    return replace(
-        reports[0],
-        node_count=max(report.node_count for report in reports),
-        checked=tuple(chain.from_iterable(report.checked for report in reports)),
-        findings=tuple(sorted(findings, key=lambda finding: finding.order)),
-        # CheckOutcome lists its values from worst to best, so this is the worst outcome.
-        outcome=min((report.outcome for report in reports), key=list(CheckOutcome).index),
-        accepted=sum(report.accepted for report in reports),
-        in_base=sum(report.in_base for report in reports),
-        assumptions=distinct(lambda report: report.assumptions),
-        known=distinct(lambda report: report.known),
-        not_checked=distinct(lambda report: report.not_checked),
-        deleted=distinct(lambda report: report.deleted),
-        rolled_out=distinct(lambda report: report.rolled_out),
-        seem_unchanged=distinct(lambda report: report.seem_unchanged),
-        additions=additions,
-        limits=(
-            assumed,
-            *distinct(lambda report: other_notes(report, report.limits)),
-            *addition_notes,
-        ),
-        skipped=distinct(lambda report: report.skipped),
-        notes=(
-            assumed,
-            *distinct(lambda report: other_notes(report, report.notes)),
-            *addition_notes,
-        ),
-        cut_short=distinct(lambda report: report.cut_short),
-    )
-
-
 def _merge_findings(
-    reports: Sequence[CheckReport], clusters: Sequence[ClusterBuilds]
+    findings_of_clusters: Sequence[Sequence[Finding]], clusters: Sequence[ClusterBuilds]
 ) -> Iterator[Finding]:
     """Yield each distinct finding once, with the names of the clusters that have it."""
     groups: dict[object, tuple[Finding, list[str]]] = {}
-    for report, cluster in zip(reports, clusters, strict=True):
-        for finding in report.findings:
+    for findings, cluster in zip(findings_of_clusters, clusters, strict=True):
+        for finding in findings:
             # The same text can be an inherited warning in one cluster, and an error in another.
             gravity = finding.severity, finding.assessment.verdict, bool(finding.harmed)
             key = finding.key, finding.message, finding.points_at, gravity

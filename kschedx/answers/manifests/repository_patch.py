@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kschedx.answers.manifests.check_repository import RenderedRepository
+from kschedx.answers.manifests.check_result import CheckResult
 from kschedx.answers.manifests.finding_places import wish_of_first_fix
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
@@ -19,9 +20,8 @@ from kschedx.findings.findings import Finding, Severity
 from kschedx.input.repository.clusters import ClusterBuilds
 from kschedx.input.repository.origins import FileEdits
 from kschedx.input.repository.patches import unified_diff
-from kschedx.output.reports.check import CheckReport
 
-Check = Callable[[ManifestChange], CheckReport]
+Check = Callable[[ManifestChange], CheckResult]
 """A function that checks the manifests of one cluster."""
 _Findings = Mapping[tuple[str, object], Finding]
 """Findings, by the name of their cluster and their own key."""
@@ -44,10 +44,10 @@ class _FindingToFix(Record):
 
 
 def repository_patch(
-    rendered: RenderedRepository, reports: Sequence[CheckReport], check: Check
+    rendered: RenderedRepository, results: Sequence[CheckResult], check: Check
 ) -> RepositoryPatch:
-    """Return the patch for the errors and warnings in the reports of a repository's clusters."""
-    wanted = _findings_to_fix(rendered, reports)
+    """Return the patch for the errors and warnings in the results of a repository's clusters."""
+    wanted = _findings_to_fix(rendered, results)
     # For each finding that gets no patch, by its index in `wanted`, the reason why not.
     skipped: dict[int, str] = {}
     for index, entry in enumerate(wanted):
@@ -55,7 +55,7 @@ def repository_patch(
             skipped[index] = reason
 
     # Patch and check again. Drop the fixes that fail, until the remaining ones pass.
-    before = _serious_findings(rendered, reports)
+    before = _serious_findings(rendered, results)
     while edits := _collect_edits(rendered, wanted, skipped):
         patched = {index: entry for index, entry in enumerate(wanted) if index not in skipped}
         failed = _failed_fixes(patched, before, _check_patched(rendered, edits, check))
@@ -73,13 +73,13 @@ def repository_patch(
 
 
 def _findings_to_fix(
-    rendered: RenderedRepository, reports: Sequence[CheckReport]
+    rendered: RenderedRepository, results: Sequence[CheckResult]
 ) -> list[_FindingToFix]:
     """Return the errors and warnings of all clusters, except those about unreadable input."""
     findings = [
         (cluster, finding)
-        for cluster, report in zip(rendered.clusters, reports, strict=True)
-        for finding in report.findings
+        for cluster, result in zip(rendered.clusters, results, strict=True)
+        for finding in result.findings
         if finding.severity is not Severity.NOTE and not finding.about_input
     ]
     rules_and_places = [(finding.rule, finding.place) for _, finding in findings]
@@ -172,12 +172,12 @@ def _failed_fixes(
     return failed
 
 
-def _serious_findings(rendered: RenderedRepository, reports: Sequence[CheckReport]) -> _Findings:
+def _serious_findings(rendered: RenderedRepository, results: Sequence[CheckResult]) -> _Findings:
     """Return the errors, the warnings and the findings about unreadable input, of all clusters."""
     return {
         (cluster.name, finding.key): finding
-        for cluster, report in zip(rendered.clusters, reports, strict=True)
-        for finding in report.findings
+        for cluster, result in zip(rendered.clusters, results, strict=True)
+        for finding in result.findings
         if finding.severity is not Severity.NOTE or finding.about_input
     }
 

@@ -8,13 +8,13 @@ too small. A manifest that nothing in the repository deploys may never be applie
 from collections.abc import Callable
 from typing import Final
 
+from kschedx.answers.manifests.check_result import CheckResult
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.findings.findings import Finding, Severity
 from kschedx.findings.settings import CheckSettings
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.output.reports.check import CheckReport
 from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_CLUSTER
 
 _NODE_SHORTAGE_TOPICS: Final = (RiskTopic.NO_NODE, RiskTopic.DEADLOCK, RiskTopic.NEVER_ROLLS)
@@ -26,9 +26,9 @@ UNDEPLOYED_NOTE: Final = "nothing in the repository deploys it; if you do, name 
 
 
 def downgrade_uncertain_errors(
-    report: CheckReport, settings: CheckSettings, is_uncertain: Callable[[Finding], bool], note: str
-) -> CheckReport:
-    """Return a copy of the report in which the errors that `is_uncertain` accepts are warnings.
+    result: CheckResult, settings: CheckSettings, is_uncertain: Callable[[Finding], bool], note: str
+) -> CheckResult:
+    """Return the result with warnings in place of the errors that `is_uncertain` accepts.
 
     `note` is added to each such warning, to tell the user why it is not an error.
     """
@@ -38,29 +38,29 @@ def downgrade_uncertain_errors(
             return finding.as_warning(note)
         return finding
 
-    findings = settings.apply_to(map(downgrade_if_uncertain, report.findings))
-    return replace(report, findings=tuple(sorted(findings, key=lambda finding: finding.order)))
+    findings = settings.apply_to(map(downgrade_if_uncertain, result.findings))
+    return replace(result, findings=tuple(sorted(findings, key=lambda finding: finding.order)))
 
 
 def downgrade_node_shortage_errors(
-    report: CheckReport,
+    result: CheckResult,
     change: ManifestChange,
     settings: CheckSettings,
-    check_with: Callable[[int], CheckReport],
-) -> CheckReport:
-    """Return the report with warnings in place of the errors that vanish in a larger cluster.
+    check_with: Callable[[int], CheckResult],
+) -> CheckResult:
+    """Return the result with warnings in place of the errors that vanish in a larger cluster.
 
     `check_with` repeats the check in a cluster with the given number of nodes.
     """
-    doubtful = [finding for finding in report.findings if _may_lack_nodes(finding)]
+    doubtful = [finding for finding in result.findings if _may_lack_nodes(finding)]
     if not doubtful:
-        return report
+        return result
     replicas = (item.replicas for item in change.manifests.items if isinstance(item, Scalable))
     most_replicas = max(replicas, default=0)
     affected_pods = sum(finding.amount for finding in doubtful)
     # In the worst case, each pod that waits or runs needs a node of its own. So does the pod that
     # replaces it in a rollout, which doubles the number.
-    ample_nodes = 2 * (most_replicas + report.node_count + affected_pods)
+    ample_nodes = 2 * (most_replicas + result.apply.node_count + affected_pods)
     repeated = check_with(min(ample_nodes, _MAX_NODES))
     still_failing = {
         finding.object for finding in repeated.findings if finding.topic in _NODE_SHORTAGE_TOPICS
@@ -70,7 +70,7 @@ def downgrade_node_shortage_errors(
         return _may_lack_nodes(finding) and finding.object not in still_failing
 
     return downgrade_uncertain_errors(
-        report, settings, passes_with_more_nodes, "it works with more nodes than the check assumes"
+        result, settings, passes_with_more_nodes, "it works with more nodes than the check assumes"
     )
 
 

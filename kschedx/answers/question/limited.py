@@ -9,15 +9,15 @@ from collections.abc import Callable
 from functools import wraps
 from typing import Concatenate, ParamSpec, TypeVar
 
-from kschedx.base.record import replace
+from kschedx.base.record import Record, replace
 from kschedx.base.work import WorkLimit, has_limit
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.report import Report
 
 P = ParamSpec("P")
-R = TypeVar("R", bound=Report | None)
+R = TypeVar("R", bound=Record | None)
+"""A record with the field `cut_short`: a report, or the result from which one is built."""
 
 
 def with_work_limit(

@@ -45,6 +45,7 @@ from kschedx.cli.sources.live_cluster import add_cluster_options
 from kschedx.cli.sources.reading import refuse_stdin_twice
 
 if TYPE_CHECKING:
+    from kschedx.answers.manifests.check_result import CheckResult
     from kschedx.findings.findings import Finding
     from kschedx.findings.settings import CheckSettings
     from kschedx.output.reports.assumed_cluster import AssumedCluster
@@ -289,6 +290,7 @@ def check(
         raise UsageError("options-contradict", "--base cannot be used with --base-ref")
     if rendering.diff and write_baseline is not None:
         raise UsageError("options-contradict", "--diff cannot be used with --write-baseline")
+    from kschedx.answers.manifests.check_result import check_report
     from kschedx.cli.commands.check_run import CheckRun
 
     settings = _read_settings(config, ignored=no_config).with_options(
@@ -321,13 +323,14 @@ def check(
         asking=asking,
     )
     try:
-        report, patch = run.answer(rendering)
+        result, patch = run.answer(rendering)
     except KschedxError as error:
         error.hint = hint_for_check_error(error, base or (), sources.filenames or ())
         raise
     if write_baseline is not None:
-        report = _write_baseline(report, write_baseline)
-    report = _add_options_to_commands(report, repeated_options)
+        _write_baseline(result.findings, write_baseline)
+        result = result.with_all_accepted()
+    report = check_report(_add_options_to_commands(result, repeated_options), settings)
     report = add_cluster_options(report, sources)
     # With --diff, stdout must have only the patch, so that it can be piped to `git apply`.
     with redirect_stdout(sys.stderr if rendering.diff else sys.stdout):
@@ -355,19 +358,19 @@ def check(
     return EXIT_FINDING if report.failed else 0
 
 
-def _add_options_to_commands(report: "CheckReport", options: Sequence[str]) -> "CheckReport":
+def _add_options_to_commands(result: "CheckResult", options: Sequence[str]) -> "CheckResult":
     """Append the user's options to each suggested command that renders and checks manifests."""
     from kschedx.base.record import replace
 
     if not options:
-        return report
+        return result
     findings = []
-    for finding in report.findings:
+    for finding in result.findings:
         if finding.command:
             findings.append(replace(finding, command=finding.command.with_arguments(*options)))
         else:
             findings.append(finding)
-    return replace(report, findings=tuple(findings))
+    return replace(result, findings=tuple(findings))
 
 
 def _read_settings(path: str | None, *, ignored: bool) -> "CheckSettings":
@@ -406,21 +409,16 @@ def _read_baseline(path: str | None) -> "list[Finding]":
         raise
 
 
-def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
-    """Save all findings to the baseline file.
-
-    Return the report with these findings marked as accepted.
-    """
-    from kschedx.base.record import replace
+def _write_baseline(findings: "Sequence[Finding]", path: str) -> None:
+    """Save the findings to the baseline file, as accepted."""
     from kschedx.findings import baseline
     from kschedx.input.files.save import write_snapshot_file
 
-    accepted = json.dumps(baseline.to_document(report.findings), indent=2) + "\n"
+    accepted = json.dumps(baseline.to_document(findings), indent=2) + "\n"
     write_snapshot_file([accepted.encode()], Path(path))
-    findings = format_count(len(report.findings), "finding")
+    counted = format_count(len(findings), "finding")
     option = f"--baseline {printable(shlex.quote(path))}"
-    sys.stderr.write(f"note: saved {findings} as accepted; later checks need {option}\n")
-    return replace(report, findings=(), accepted=report.accepted + len(report.findings))
+    sys.stderr.write(f"note: saved {counted} as accepted; later checks need {option}\n")
 
 
 def _with_repository_paths(report: "CheckReport") -> "CheckReport":

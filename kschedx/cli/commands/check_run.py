@@ -14,7 +14,8 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from kschedx.answers.manifests.check import check
+from kschedx.answers.manifests.check import check_cluster
+from kschedx.answers.manifests.check_result import CheckResult
 from kschedx.answers.manifests.uncertain_errors import (
     UNDEPLOYED_NOTE,
     downgrade_node_shortage_errors,
@@ -57,7 +58,6 @@ from kschedx.model.api.release import Release
 from kschedx.model.cluster.wording.printed_commands import pipe_into_check_command
 from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.check import CheckReport
 from kschedx.replay.apiserver.validation.api_versions import refusal_if_not_served
 
 if TYPE_CHECKING:
@@ -114,10 +114,10 @@ class CheckRun(Record, dict=True):
         _, setup = self._cluster
         return setup
 
-    def answer(self, rendering: RenderingOptions) -> "tuple[CheckReport, RepositoryPatch | None]":
-        """Return the report, and the patch that has the fixes. The patch is None without --diff."""
+    def answer(self, rendering: RenderingOptions) -> "tuple[CheckResult, RepositoryPatch | None]":
+        """Return what was found, and the patch with the fixes, which is None without --diff."""
         try:
-            report, patch = self._read_and_check(rendering)
+            result, patch = self._read_and_check(rendering)
         except KschedxError as error:
             if error.code in ("empty-folder", "nothing-to-check") and self._hidden_folders:
                 names = join_names(self._hidden_folders)
@@ -129,12 +129,12 @@ class CheckRun(Record, dict=True):
         folders = () if has_base else {*self._skipped_dependency_folders, *self._hidden_folders}
         if names := join_names(sorted(folders)):
             note = printable(f"the files in {names} are checked only if named or included")
-            report = replace(report, limits=(*report.limits, note), notes=(*report.notes, note))
-        return replace(report, excluded=self.settings.exclusions.patterns), patch
+            result = replace(result, notes=result.notes.with_limit(note))
+        return result, patch
 
     def _read_and_check(
         self, rendering: RenderingOptions
-    ) -> "tuple[CheckReport, RepositoryPatch | None]":
+    ) -> "tuple[CheckResult, RepositoryPatch | None]":
         cluster_files = (*(self.sources.filenames or ()), *(self.sources.with_files or ()))
         limit = max_bytes(self.sources)
         base = None
@@ -247,8 +247,8 @@ class CheckRun(Record, dict=True):
 
     def _check_repository(
         self, files: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
-    ) -> "tuple[CheckReport, RepositoryPatch | None]":
-        """Render the repository, check each of its clusters, and merge the reports.
+    ) -> "tuple[CheckResult, RepositoryPatch | None]":
+        """Render the repository, check each of its clusters, and merge the results.
 
         `given` holds the options of the change, such as --prune, and the manifests from --base.
         """
@@ -283,21 +283,21 @@ class CheckRun(Record, dict=True):
         if rendering.base_ref is None and not self.allow_empty:
             self._require_manifests(rendered.manifests)
         with self._progress("checking") as on_progress:
-            reports: list[CheckReport] = []
+            results: list[CheckResult] = []
             for cluster, change in zip(rendered.clusters, rendered.changes, strict=True):
-                on_progress("clusters", len(reports), len(rendered.changes))
+                on_progress("clusters", len(results), len(rendered.changes))
                 is_undeployed = partial(rendered.is_undeployed, cluster)
-                reports.append(
+                results.append(
                     downgrade_uncertain_errors(
                         self._check(change), self.settings, is_undeployed, UNDEPLOYED_NOTE
                     )
                 )
-            report = rendered.merge_reports(reports)
+            merged = rendered.merge_results(results)
             if not rendering.diff:
-                return report, None
+                return merged, None
             from kschedx.answers.manifests.repository_patch import repository_patch
 
-            return report, repository_patch(rendered, reports, partial(self._check, asks=False))
+            return merged, repository_patch(rendered, results, partial(self._check, asks=False))
 
     def _check(
         self,
@@ -305,7 +305,7 @@ class CheckRun(Record, dict=True):
         cluster: tuple[Snapshot, Setup] | None = None,
         *,
         asks: bool = True,
-    ) -> CheckReport:
+    ) -> CheckResult:
         """Check one change. `cluster` is the cluster to use, if the caller already has it.
 
         If `asks` is false, the live cluster is not asked about the change, whatever the options
@@ -320,16 +320,16 @@ class CheckRun(Record, dict=True):
             snapshot = self._live.ask(
                 self.asking, snapshot, find_writes, self.display._replace(quiet=True)
             )
-        report = check(snapshot, change, setup, self.settings, self.accepted)
+        result = check_cluster(snapshot, change, setup, self.settings, self.accepted)
         if not self.guesses_nodes:
-            return report
+            return result
 
         # The number of nodes is only a guess, so see whether an error goes away with more of them.
-        def check_with(nodes: int) -> CheckReport:
+        def check_with(nodes: int) -> CheckResult:
             snapshot, setup = self._cluster_for(change, nodes, quiet=True)
-            return check(snapshot, change, setup, with_fixes=False)
+            return check_cluster(snapshot, change, setup, with_fixes=False)
 
-        return downgrade_node_shortage_errors(report, change, self.settings, check_with)
+        return downgrade_node_shortage_errors(result, change, self.settings, check_with)
 
     @cached_property
     def _live(self) -> LiveCluster:

@@ -1,0 +1,156 @@
+"""What `kschedx check` has found, and the one step that builds its report from that.
+
+The check of each cluster gives a `CheckResult`. Uncertain errors are then downgraded, the results
+of several clusters are merged, and a new baseline accepts the findings. `check_report` comes last.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
+from typing import TypeVar
+
+from kschedx.base.record import Record, replace
+from kschedx.base.work import SearchKind
+from kschedx.changes.detection.new_pods.additions import AssumedAddition, notes_on_additions
+from kschedx.changes.verdicts.assumption import Assumption
+from kschedx.findings.findings import Checked, CheckOutcome, Finding
+from kschedx.findings.settings import CheckSettings
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.output.reports.check import CheckReport, Coverage
+
+T = TypeVar("T")
+
+
+class CheckedApply(Record):
+    """What was simulated, and how it ends. `CheckReport` describes the fields."""
+
+    scheduler: str
+    version_assumed: bool
+    node_count: int
+    cluster_assumed: bool
+    compared_to_base: bool
+    outcome: CheckOutcome
+    checked: tuple[Checked, ...]
+    not_checked: tuple[ObjectName, ...]
+    deleted: tuple[ObjectName, ...]
+    rolled_out: tuple[ObjectName, ...]
+    seem_unchanged: tuple[ObjectName, ...]
+    assumptions: tuple[Assumption, ...]
+    in_base: int
+    known: tuple[str, ...]
+
+    @classmethod
+    def across(cls, applies: Sequence[CheckedApply]) -> CheckedApply:
+        """Merge the applies in several clusters, which were all checked with the same options."""
+        return replace(
+            applies[0],
+            node_count=max(each.node_count for each in applies),
+            outcome=worst_outcome(each.outcome for each in applies),
+            checked=tuple(chain.from_iterable(each.checked for each in applies)),
+            not_checked=distinct(each.not_checked for each in applies),
+            deleted=distinct(each.deleted for each in applies),
+            rolled_out=distinct(each.rolled_out for each in applies),
+            seem_unchanged=distinct(each.seem_unchanged for each in applies),
+            assumptions=distinct(each.assumptions for each in applies),
+            in_base=sum(each.in_base for each in applies),
+            known=distinct(each.known for each in applies),
+        )
+
+
+class CheckNotes(Record):
+    """The notes of a check. `CheckReport` describes the kinds of notes."""
+
+    all: tuple[str, ...]
+    """Every note, also those in `limits` and `skipped`."""
+    limits: tuple[str, ...]
+    skipped: tuple[str, ...]
+    additions: tuple[AssumedAddition, ...]
+
+    def with_limit(self, note: str) -> CheckNotes:
+        return replace(self, all=(*self.all, note), limits=(*self.limits, note))
+
+    def with_skipped(self, note: str) -> CheckNotes:
+        return replace(self, all=(*self.all, note), skipped=(*self.skipped, note))
+
+    @classmethod
+    def across(cls, clusters: Sequence[CheckNotes]) -> CheckNotes:
+        """Merge the notes on several clusters, so that none is repeated."""
+        # Several clusters are only checked with made-up nodes, and the first limit of each says
+        # what was assumed about them. The longest of these notes stands for all.
+        assumed = max((notes.limits[0] for notes in clusters), key=len)
+        # Several clusters often make the same assumption, each for other workloads.
+        additions = distinct(notes.additions for notes in clusters)
+        on_additions = tuple(notes_on_additions(additions))
+
+        def others(notes: CheckNotes, texts: Iterable[str]) -> Iterator[str]:
+            """Return `texts` without those of `notes` that were merged above."""
+            merged = {notes.limits[0], *notes_on_additions(notes.additions)}
+            return (text for text in texts if text not in merged)
+
+        other_notes = distinct(others(notes, notes.all) for notes in clusters)
+        other_limits = distinct(others(notes, notes.limits) for notes in clusters)
+        return cls(
+            all=(assumed, *other_notes, *on_additions),
+            limits=(assumed, *other_limits, *on_additions),
+            skipped=distinct(notes.skipped for notes in clusters),
+            additions=additions,
+        )
+
+
+class CheckResult(Record):
+    """What the check of one cluster, or of all clusters of a repository, has found."""
+
+    findings: tuple[Finding, ...]
+    """The findings to report, the most severe first."""
+    accepted: int
+    """The number of further findings, which the baseline accepts."""
+    apply: CheckedApply
+    notes: CheckNotes
+    cut_short: tuple[SearchKind, ...] = ()
+    coverage: Coverage | None = None
+
+    def with_all_accepted(self) -> CheckResult:
+        return replace(self, findings=(), accepted=self.accepted + len(self.findings))
+
+
+def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
+    """Build the report. `settings` are those with which the check was made."""
+    apply = result.apply
+    return CheckReport(
+        scheduler=apply.scheduler,
+        version_assumed=apply.version_assumed,
+        cut_short=result.cut_short,
+        node_count=apply.node_count,
+        cluster_assumed=apply.cluster_assumed,
+        checked=apply.checked,
+        findings=result.findings,
+        outcome=apply.outcome,
+        strictness=settings.fail_on,
+        assumptions=apply.assumptions,
+        accepted=result.accepted,
+        in_base=apply.in_base,
+        known=apply.known,
+        compared_to_base=apply.compared_to_base,
+        not_checked=apply.not_checked,
+        deleted=apply.deleted,
+        rolled_out=apply.rolled_out,
+        seem_unchanged=apply.seem_unchanged,
+        additions=result.notes.additions,
+        limits=result.notes.limits,
+        skipped=result.notes.skipped,
+        notes=result.notes.all,
+        coverage=result.coverage,
+        excluded=settings.exclusions.patterns,
+    )
+
+
+def worst_outcome(outcomes: Iterable[CheckOutcome]) -> CheckOutcome:
+    """Return the worst of the outcomes; a pass if there are none."""
+    # CheckOutcome lists its values from worst to best.
+    return min(outcomes, key=list(CheckOutcome).index, default=CheckOutcome.PASSES)
+
+
+def distinct(of_clusters: Iterable[Iterable[T]]) -> tuple[T, ...]:
+    """Return the values of all clusters, in order and without duplicates."""
+    return tuple(dict.fromkeys(chain.from_iterable(of_clusters)))
