@@ -345,21 +345,29 @@ class GroupExplanation(Record):
             yield Topic.SCHEDULER, self.scheduler_message
 
 
-def explain_group(
+def binds_and_evictions(group: Group, batch: Batch) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the nodes that a group's pods get, and the pods that are evicted for them."""
+    member_keys = {member.pod for member in group.members}
+    bound_nodes = tuple(batch.binds[pod] for pod in batch.binds if pod in member_keys)
+    evicted = tuple(eviction.pod for eviction in batch.evictions if eviction.for_pod in member_keys)
+    return bound_nodes, evicted
+
+
+def explain_group(  # noqa: PLR0913
     group: Group,
     batch: Batch,
     cluster: ClusterView,
     victims: Iterable[BatchVictim] = (),
     asked: str = "",
+    *,
+    leads: tuple[Lead, ...] = (),
 ) -> GroupExplanation:
     """Build the explanation of one PodGroup from `batch`, the result of a scheduling session.
 
     `victims` are the running pods whose eviction could help the group. `asked` is the job or pod
     that the user asked about, if any.
     """
-    member_keys = {member.pod for member in group.members}
-    bound_nodes = tuple(batch.binds[pod] for pod in batch.binds if pod in member_keys)
-    evicted = tuple(eviction.pod for eviction in batch.evictions if eviction.for_pod in member_keys)
+    bound_nodes, evicted = binds_and_evictions(group, batch)
     waiting = [
         member
         for member in group.members
@@ -413,6 +421,7 @@ def explain_group(
         stalled_rows=stalled,
         is_refused=is_refused,
         is_held=bool(stalled) and state is GroupState.ADMITTED and group.phase_before == "Pending",
+        leads=leads,
     )
 
 

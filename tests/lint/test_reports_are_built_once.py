@@ -1,7 +1,8 @@
 """A report is constructed once, from finished parts, and is not copied to change its fields.
 
 Otherwise a reader of the constructor cannot know what the user gets to see. This finds the
-functions that pass a report to `replace`. Only those listed below may.
+functions that pass a report to `replace`. Only those listed below may. The explanations of
+`why` count as reports.
 
 The search goes by names and annotations, not by inferred types.
 """
@@ -17,8 +18,11 @@ import pytest
 PACKAGE = Path(__file__).parents[2] / "kschedx"
 LAYERS_WITH_REPORTS = ("answers", "cli", "output")
 
-REPORT_TYPE = re.compile(r"(\w*Report|RolloutList|NodeCaseList|PreemptionDryRun|Answer)\b")
-REPORT_NAME = re.compile(r"(^|_)(reports?|answer|preview)$")
+REPORT_TYPE = re.compile(
+    r"(\w*Report|RolloutList|NodeCaseList|PreemptionDryRun|Answer"
+    r"|(Admission|Group)?Explanation|ExplanationSummary|ExplainedWorkload)\b"
+)
+REPORT_NAME = re.compile(r"(^|_)(reports?|answer|preview|explanations?|explained|featured)$")
 
 VIEWS = {
     "cli/commands/check.py: _with_repository_paths",
@@ -98,6 +102,11 @@ def test_no_exception_outlives_its_need() -> None:
         "def patch(): return replace(taken.report, size_bytes=size)",
         "def patch(): return replace(score_report(attempt), on_node=node)",
         "def patch(drain: 'DrainReport'): return replace(drain, fixes=fixes)",
+        "def patch(): return replace(explanation, pods=pods)",
+        "def patch(): return replace(parts.featured_explanation, fixes=fixes)",
+        "def patch(job: AdmissionExplanation): return replace(job, subject=subject)",
+        "def patch(workload: ExplainedWorkload): return replace(workload, fixes=fixes)",
+        "class Explanation:\n def patch(self): return replace(self, fixes=fixes)",
         "class WhyReport:\n def patch(self): return replace(self, notes=notes)",
     ],
 )

@@ -15,6 +15,7 @@ from typing import Final
 from kschedx.advice.fix import Fix
 from kschedx.advice.searches.shared_pods import MAX_PODS_TO_SIMULATE, for_all_workloads
 from kschedx.answers.overview.remedies import pods_of_row
+from kschedx.answers.pending.explanation_parts import PodFixes
 from kschedx.answers.pending.replay import AllReplays
 from kschedx.answers.pending.why_additions import all_notes
 from kschedx.answers.pending.why_parts import AllPods, WhyParts, why_report
@@ -174,11 +175,8 @@ def _with_fixes_of(full_answer: WhyReport, parts: WhyParts) -> WhyParts:
     fixes_by_pod = {
         explanation.pod.key: explanation.fixes for explanation in full_answer.explanations
     }
-    explanations = tuple(
-        replace(explanation, fixes=fixes_by_pod.get(explanation.pod.key))
-        for explanation in parts.explanations
-    )
-    return parts.with_explanations(explanations)
+    keys = (explanation.pod.key for explanation in parts.explanations)
+    return parts.with_fixes({key: PodFixes(fixes_by_pod.get(key)) for key in keys})
 
 
 def _describe_other_workloads(parts: WhyParts, row: OverviewRow, pod_count: int) -> str:

@@ -18,6 +18,7 @@ from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.searches.shared_pods import SharedPodsSearch
+from kschedx.answers.pending.explanation_parts import PodFixes
 from kschedx.answers.pending.replay import AllReplays
 from kschedx.answers.pending.why_parts import WhyParts
 from kschedx.base.record import replace
@@ -70,9 +71,7 @@ def with_fix_for_remaining_pods(parts: WhyParts, row: OverviewRow, replays: AllR
     fix = _with_remedy(row, replays).fix_for_all
     if fix is None:
         return parts
-    with_fix = replace(featured, fixes=Fixes((fix,)))
-    explanations = (with_fix if other is featured else other for other in parts.explanations)
-    return parts.with_explanations(tuple(explanations))
+    return parts.with_fixes({featured.pod.key: PodFixes(Fixes((fix,)), featured.scale_up)})
 
 
 def with_remedies(rows: Sequence[OverviewRow], replays: AllReplays) -> tuple[OverviewRow, ...]:

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Final
 
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
 from kschedx.answers.pending.replay import AllReplays
 from kschedx.answers.pending.why_parts import KueueAnswer
@@ -47,6 +48,7 @@ from kschedx.diagnosis.kueue.rows import (
     unsure_rows,
 )
 from kschedx.diagnosis.kueue.view import KueueView
+from kschedx.diagnosis.leads.lead import Lead
 from kschedx.model.api.kueue import KueueWorkload
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -200,7 +202,9 @@ class Admissions:
         """
         self.kueue.reuses_attempts = True
         groups = _group_by_cause(AdmissionEvidence(job, self.kueue) for job in waiting)
-        admissions = tuple(map(self._explain_group_with_leads, groups))
+        admissions = tuple(
+            _explain_group(group, self._diagnosis_with_leads(group)) for group in groups
+        )
         self.kueue.reuses_attempts = False
         return KueueAnswer(admissions, _gated_pod_keys(waiting))
 
@@ -231,43 +235,38 @@ class Admissions:
         (evidence, _), *same_cause = groups[0]
         evidence = replace(evidence, nodes=self._node_check)
         diagnosis = diagnose_admission(evidence)
-        explanation = self._explain_group_with_leads([(evidence, diagnosis), *same_cause], pod)
-        owner = evidence.queued.owner
+        first_group = [(evidence, diagnosis), *same_cause]
+        reported = self._diagnosis_with_leads(first_group, pod)
+        subject = ""
         if pod is not None or len(queued) > 1:
-            explanation = replace(explanation, subject=pod.key if pod else f"a pod of {owner}")
+            subject = pod.key if pod else f"a pod of {evidence.queued.owner}"
         if same_cause:
             count = len(same_cause)
             more_wait = inflect(count, "1 more pod waits", f"{count} more pods wait")
-            row = Row(Label.WHY, f"{more_wait} for the same reason")
-            explanation = replace(explanation, diagnosis=explanation.diagnosis.with_rows(row))
+            reported = reported.with_rows(Row(Label.WHY, f"{more_wait} for the same reason"))
+        fixes = None
         if with_fixes and not evidence.pending and not isinstance(diagnosis, Admitted):
             from kschedx.advice.searches.admission import AdmissionSearch
 
-            fixes = advise(AdmissionSearch(evidence, diagnosis, explanation.diagnosis.leads))
+            fixes = advise(AdmissionSearch(evidence, diagnosis, reported.leads))
             fixes = replace(fixes, shows_all=all_fixes)
-            explanation = replace(
-                explanation,
-                fixes=fixes if fixes.items or explanation.finding else None,
-                nodes_replayed=explanation.nodes_replayed
-                or bool(fixes.replays and self._node_check.cluster.nodes),
-            )
+        explanation = _explain_group(first_group, reported, subject, fixes)
+        others = (_explain_group(group, _reported_diagnosis(*group[0])) for group in groups[1:])
 
         # A job with `pending` evidence waits for a node, and no longer for Kueue.
         waiting = [member.queued for group in groups for member, _ in group if not member.pending]
-        admissions = (explanation, *map(_explain_group, groups[1:]))
-        return KueueAnswer(admissions, _gated_pod_keys(waiting))
+        return KueueAnswer((explanation, *others), _gated_pod_keys(waiting))
 
-    def _explain_group_with_leads(
+    def _diagnosis_with_leads(
         self, group: Sequence[_Diagnosed], pod: Pod | None = None
-    ) -> AdmissionExplanation:
-        """Explain a group of jobs with the same cause, and add the leads.
+    ) -> ReportedDiagnosis:
+        """Put the diagnosis of a group of jobs into words, and add the leads.
 
         A lead is a fact that may be behind the diagnosis: that Kueue's controller is broken, or a
         fault that the jobs, their Workloads or their pods report.
         """
-        explanation = _explain_group(group)
         evidence, diagnosis = group[0]
-        reported = explanation.diagnosis
+        reported = _reported_diagnosis(evidence, diagnosis)
         need = _need_for_controller(evidence, diagnosis)
         jobs = [member.queued for member, _ in group]
         candidates: list[Object | None] = [pod]
@@ -279,7 +278,7 @@ class Admissions:
         is_overview = self.kueue.reuses_attempts
         # An overview looks for leads only if the jobs wait for Kueue's controller to act.
         if not objects or (is_overview and need is None):
-            return explanation
+            return reported
 
         cluster = self._replays.of(Pod()).cluster  # An empty pod selects the default scheduler.
         leads = self._replays.leads_for_queued_job(objects, need, cluster)
@@ -287,13 +286,11 @@ class Admissions:
         decisive = next((lead for lead in leads if lead.outlook), None)
         if decisive and decisive.outlook:
             reported = replace(reported, outlook=(decisive.outlook.text,))
-        # It also replaces the reason, unless the state of the controller is merely unknown.
-        if decisive and decisive.code != "actor-unknown":
-            reported = replace(reported, reason=decisive.message, shared_reason=decisive.message)
-            reported = replace(reported, clauses=(decisive.statement,))
-            explanation = replace(explanation, finding=True)
+        if fault := _lead_that_is_the_reason(leads):
+            reported = replace(reported, reason=fault.message, shared_reason=fault.message)
+            reported = replace(reported, clauses=(fault.statement,))
         rows = (row for lead in leads for row in lead.rows)
-        return replace(explanation, diagnosis=replace(reported.with_rows(*rows), leads=leads))
+        return replace(reported.with_rows(*rows), leads=leads)
 
     def _collect_evidence(self, queued: QueuedJob, pod: Pod | None) -> AdmissionEvidence:
         """Return the facts about a job, and about a pod that Kueue released but that fits no node.
@@ -408,30 +405,30 @@ def _cause_key(diagnosis: AdmissionDiagnosis, evidence: AdmissionEvidence) -> Ha
     )
 
 
-def _explain_group(group: Sequence[_Diagnosed]) -> AdmissionExplanation:
-    """Return the explanation of the group's first job, with the owners and pods of all its jobs."""
-    jobs = [evidence.queued for evidence, _ in group]
-    return replace(
-        _explain_admission(*group[0]),
-        workloads=tuple(dict.fromkeys(str(job.owner) for job in jobs)),
-        owners=tuple(dict.fromkeys(job.owner for job in jobs)),
-        pod_count=sum(job.pod_count for job in jobs),
-    )
+def _lead_that_is_the_reason(leads: Iterable[Lead]) -> Lead | None:
+    """Return the first lead with an outlook, unless the controller's state is merely unknown."""
+    decisive = next((lead for lead in leads if lead.outlook), None)
+    return decisive if decisive and decisive.code != "actor-unknown" else None
 
 
-def _explain_admission(
-    evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis
-) -> AdmissionExplanation:
-    """Return the explanation of one job: its lines of text, and its facts for the JSON output."""
-    queued = evidence.queued
+def _has_quota(evidence: AdmissionEvidence) -> bool:
+    return evidence.verdict.had_quota and not evidence.waits
+
+
+def _checks_nodes(evidence: AdmissionEvidence) -> bool:
+    """Return whether the answer says if the job's pods would fit the nodes."""
     verdict = evidence.verdict
-    workload = evidence.workload
-    has_quota = verdict.had_quota and not evidence.waits
-    is_admitted = has_quota and verdict.state is AdmissionState.ADMITTED
+    is_admitted = _has_quota(evidence) and verdict.state is AdmissionState.ADMITTED
     uses_topology = any(part.gap in _TOPOLOGY_GAPS for part in verdict.not_checked)
-    checks_nodes = not is_admitted and not uses_topology
-    fit = evidence.fit if checks_nodes else None
+    return not is_admitted and not uses_topology
 
+
+def _reported_diagnosis(
+    evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis
+) -> ReportedDiagnosis:
+    """Return the diagnosis of one job: its lines of text, and its facts for the JSON output."""
+    checks_nodes = _checks_nodes(evidence)
+    fit = evidence.fit if checks_nodes else None
     rows = [*diagnosis.rows(evidence)]
     outlook = diagnosis.outlook(evidence)
     # The rows do not repeat what the reason in the headline says.
@@ -440,7 +437,29 @@ def _explain_admission(
         rows += node_fit_rows(evidence)
     gap_in_reason = evidence.decisive_gap if isinstance(diagnosis, AdmissionNotChecked) else None
     rows += (*unsure_rows(evidence, gap_in_reason), *recorded_reason_rows(evidence))
+    return ReportedDiagnosis(
+        diagnosis.code,
+        diagnosis.state,
+        diagnosis.reason(evidence),
+        diagnosis.shared_reason(evidence),
+        in_label_order(rows),
+        (outlook.text,) if outlook else (),
+        {name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
+    )
 
+
+def _explain_group(
+    group: Sequence[_Diagnosed],
+    reported: ReportedDiagnosis,
+    subject: str = "",
+    fixes: Fixes | None = None,
+) -> AdmissionExplanation:
+    """Build the explanation of the group's first job, with the owners and pods of all its jobs."""
+    jobs = [member.queued for member, _ in group]
+    evidence, diagnosis = group[0]
+    queued = evidence.queued
+    verdict = evidence.verdict
+    workload = evidence.workload
     holder_keys = (
         evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
     )
@@ -448,35 +467,36 @@ def _explain_admission(
     fits: bool | None = None  # whether the pods fit the nodes; None if that was not checked
     if evidence.pending:
         fits = False
-    elif fit is not None:
-        fits = fit.unplaced is None
+    elif _checks_nodes(evidence) and evidence.fit is not None:
+        fits = evidence.fit.unplaced is None
+    is_blocked = (
+        fits is False
+        or not isinstance(diagnosis, AdmissibleNow | Admitted)
+        or _lead_that_is_the_reason(reported.leads) is not None
+    )
+    fixes_use_nodes = fixes and fixes.replays and evidence.nodes and evidence.nodes.cluster.nodes
     replayed = queued.workload is not None and verdict.obstacle is not QueueObstacle.NOT_READ
     return AdmissionExplanation(
-        workloads=(str(queued.owner),),
-        pod_count=queued.pod_count,
-        diagnosis=ReportedDiagnosis(
-            diagnosis.code,
-            diagnosis.state,
-            diagnosis.reason(evidence),
-            diagnosis.shared_reason(evidence),
-            in_label_order(rows),
-            (outlook.text,) if outlook else (),
-            {name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
-        ),
+        workloads=tuple(dict.fromkeys(str(job.owner) for job in jobs)),
+        owners=tuple(dict.fromkeys(job.owner for job in jobs)),
+        pod_count=sum(job.pod_count for job in jobs),
+        subject=subject,
+        diagnosis=reported,
         target=queued.target,
         reason_continues_state=diagnosis.reason_continues_state,
-        finding=fits is False or not isinstance(diagnosis, AdmissibleNow | Admitted),
+        finding=is_blocked,
         workload=workload.key if queued.workload else "",
         local_queue=workload.spec.queue_name,
         cluster_queue=verdict.cluster_queue,
-        has_quota=has_quota,
+        has_quota=_has_quota(evidence),
         place=verdict.place,
         holders=tuple(_describe_holder(evidence, key) for key in holder_keys[:_MAX_HOLDERS]),
         evicts=tuple(_describe_holder(evidence, victim.key) for victim in verdict.victims),
         fits_nodes=fits,
-        nodes_replayed=fits is not None,
+        nodes_replayed=fits is not None or bool(fixes_use_nodes),
         replayed_with=clauses.KUEUE_RELEASE if replayed else "",
         recorded_message=clauses.quote(recorded.message) if recorded and recorded.message else "",
+        fixes=fixes if fixes and (fixes.items or is_blocked) else None,
     )
 
 

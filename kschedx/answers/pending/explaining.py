@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TypeVar
 
+from kschedx.answers.pending.explanation_parts import DescribedPod, GroupMembers
 from kschedx.answers.pending.outline import Outline, outline_of
 from kschedx.base.record import replace
 from kschedx.diagnosis.diagnoses.table import all_remarks
@@ -36,6 +36,7 @@ from kschedx.diagnosis.rejections.funnel_rows import (
     describe_shortfalls,
     funnel_rows,
 )
+from kschedx.diagnosis.reported.agreement import Agreement
 from kschedx.diagnosis.resources.requests import (
     fragmentations,
     resource_requests,
@@ -50,8 +51,6 @@ from kschedx.output.reports.explanation import (
 )
 from kschedx.output.reports.pod_verdict import PodVerdict
 from kschedx.rows.row import Row
-
-ExplanationT = TypeVar("ExplanationT", bound=Explanation)
 
 
 def verdict_of(investigation: Investigation, workload_pod_count: int) -> PodVerdict:
@@ -73,24 +72,25 @@ def verdict_of(investigation: Investigation, workload_pod_count: int) -> PodVerd
     )
 
 
-def summarize(investigation: Investigation, outline: Outline) -> ExplanationSummary:
+def summarize(investigation: Investigation, outline: Outline) -> DescribedPod:
     """Return what the short overview of many Pending pods shows about one of them."""
     evidence = investigation.evidence
     diagnosis = reported_diagnosis(investigation, with_rows=False)
     remarks = all_remarks(evidence) if evidence.attempt.unknown_fields else ()
-    build = _with_basics(ExplanationSummary, investigation, outline)
+    basics = _with_basics(ExplanationSummary, investigation, outline)
+    build = partial(basics, diagnosis=diagnosis, remarks=remarks)
     agreement = evidence.agreement if _is_tried(evidence) else None
-    return build(diagnosis=diagnosis, remarks=remarks, agreement=agreement)
+    return DescribedPod(build, _alone(evidence, agreement), outline.scale_up)
 
 
-def explain(
+def describe(
     investigation: Investigation,
     outline: Outline | None = None,
     *,
     with_nodes: bool = False,
     is_hypothetical: bool = False,
-) -> Explanation:
-    """Return the full explanation of one pod, before any search for fixes.
+) -> DescribedPod:
+    """Return what the full explanation says about one pod, apart from its group and its fixes.
 
     `outline` saves time if it is known already. `with_nodes` adds the result for each node.
     `is_hypothetical` says that the real scheduler skips the pod, such as a gated one.
@@ -111,7 +111,7 @@ def explain(
         implied_row=implied_row,
     )
     if not _is_tried(evidence):
-        return build()
+        return DescribedPod(build, _alone(evidence), outline.scale_up)
 
     attempt = evidence.attempt
     cluster = evidence.cluster
@@ -121,8 +121,9 @@ def explain(
     # Only a pod that exists in an unchanged cluster is retried by the real scheduler.
     is_real_pod = evidence.pod.metadata.uid and not cluster.snapshot.has_what_if_changes
     is_retried = situation is Situation.FITS_NOW and is_real_pod and not is_hypothetical
-    return build(
-        agreement=None if is_hypothetical else evidence.agreement,
+    alone = _alone(evidence, None if is_hypothetical else evidence.agreement)
+    build = partial(
+        build,
         usable=attempt.winners or evidence.funnel.remaining_nodes,
         funnel=funnel_rows(evidence),
         closest=ClosestNode.of(*node_and_resource, evidence) if node_and_resource else None,
@@ -136,22 +137,25 @@ def explain(
         not_modelled=attempt.not_modelled,
         otherwise=_explain_if_tried(evidence, with_nodes=with_nodes),
         also_blocked=evidence.also_blocked,
-        what_if=evidence.what_if,
         requests=resource_requests(attempt.pod),
         nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),
     )
+    return DescribedPod(build, alone, outline.scale_up, evidence.what_if)
+
+
+def _alone(evidence: Evidence, agreement: Agreement | None = None) -> GroupMembers:
+    pod = evidence.pod
+    return GroupMembers((PodReference.of(pod),), (top_workload(pod, evidence.snapshot),), agreement)
 
 
 def _with_basics(
-    kind: type[ExplanationT], investigation: Investigation, outline: Outline
-) -> Callable[..., ExplanationT]:
+    kind: type[Explanation], investigation: Investigation, outline: Outline
+) -> Callable[..., Explanation]:
     """Return the constructor of `kind`, with the arguments that every explanation has."""
     evidence = investigation.evidence
     is_tried = _is_tried(evidence)
     return partial(
         kind,
-        pods=(PodReference.of(evidence.pod),),
-        owners=(top_workload(evidence.pod, evidence.snapshot),),
         scheduler=evidence.attempt.scheduler,
         node_count=evidence.attempt.node_count,
         lacks_status=investigation.diagnosis.lacks_status(evidence),
@@ -166,7 +170,6 @@ def _with_basics(
         blockers=outline.blockers,
         combinations=outline.combinations,
         preemption=outline.preemption,
-        scale_up=outline.scale_up,
         recovers=investigation.recovers,
         pools=evidence.target_pools.pools if is_tried else (),
         winners=evidence.attempt.winners if is_tried else (),
@@ -207,7 +210,8 @@ def _explain_if_tried(evidence: Evidence, *, with_nodes: bool) -> Explanation | 
     """Explain what a skipped pod, such as a gated one, would get if it were tried; else None."""
     if evidence.if_tried is None:
         return None
-    return explain(investigate(evidence.if_tried), with_nodes=with_nodes, is_hypothetical=True)
+    pod = describe(investigate(evidence.if_tried), with_nodes=with_nodes, is_hypothetical=True)
+    return pod.explanation(pod.alone)
 
 
 def reported_diagnosis(

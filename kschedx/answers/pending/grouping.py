@@ -1,20 +1,22 @@
 """Groups the pods that are Pending for the same reasons, and orders the groups for a report.
 
 If 40 replicas of a Deployment all lack CPU, `kschedx why` gives one explanation for the 40 pods.
-Each pod arrives here with the `Outline` of its causes, and the first pod of each group also with an
-`Explanation`.
+Each pod arrives here with the `Outline` of its causes, and the first pod of each group is also
+put into words.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
+from functools import partial
 from typing import Final
 
+from kschedx.answers.pending.explanation_parts import DescribedPod, GroupMembers
 from kschedx.answers.pending.outline import Outline
 from kschedx.answers.pending.replay import AllReplays
-from kschedx.answers.pending.why_parts import PodGroups
-from kschedx.base.record import Record, replace
+from kschedx.answers.pending.why_parts import ExplanationBuilder, PodGroups
+from kschedx.base.record import Record
 from kschedx.diagnosis.reported.agreement import AgreementStatus, compare_with_recorded
 from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.node import Node
@@ -38,7 +40,7 @@ class OutlinedPod(Record):
 
     pod: Pod
     outline: Outline
-    explanation: Explanation | None
+    described: DescribedPod | None
     """None if the pod cannot be the first of its group, so that no report shows it."""
 
 
@@ -52,14 +54,17 @@ def group_pods(
     groups = group_by_reasons(pods)
     for members in groups:
         members.sort(key=lambda member: member.pod.key in outdated)
-    explanations = sorted(
-        (_explain_group(members, replays.snapshot) for members in groups), key=_worst_first
-    )
+    builders = {members[0].pod.key: _builder_for(members, replays.snapshot) for members in groups}
+    explanations = sorted((build() for build in builders.values()), key=_worst_first)
     notes = list(dict.fromkeys(_sampling_notes(member.outline for member in pods)))
     if pods and Node.__name__ in replays.snapshot.unread:
         notes.insert(0, Row(Label.UNSURE, _MISSING_RIGHTS_NOTE))
     return PodGroups(
-        tuple(explanations), tuple(notes), replays.scheduler_names, replays.version_assumed
+        tuple(explanations),
+        tuple(notes),
+        replays.scheduler_names,
+        replays.version_assumed,
+        builders,
     )
 
 
@@ -90,25 +95,25 @@ def _sampling_notes(outlines: Iterable[Outline]) -> Iterator[Row]:
             )
 
 
-def _explain_group(members: Sequence[OutlinedPod], snapshot: Snapshot) -> Explanation:
-    """Return the explanation of a group's first pod, extended to all its members."""
-    explanation = next(member.explanation for member in members if member.explanation)
+def _builder_for(members: Sequence[OutlinedPod], snapshot: Snapshot) -> ExplanationBuilder:
+    """Return the function that builds a group's explanation, in the words for its first pod."""
+    described = next(member.described for member in members if member.described)
     pods = tuple(PodReference.of(member.pod) for member in members)
     owners = tuple(dict.fromkeys(top_workload(member.pod, snapshot) for member in members))
-    if explanation.agreement is None:
-        return replace(explanation, pods=pods, owners=owners)
+    if described.alone.agreement is None:
+        return partial(described.explanation, GroupMembers(pods, owners))
     # An agreement says whether the replay matches the message that the real scheduler recorded on a
     # pod. Each pod has its own message, so the group counts how many of them agree.
     compared = [compare_with_recorded(member.pod, member.outline.replayed) for member in members]
     counts = Counter(agreement.status for agreement in compared)
-    return replace(
-        explanation,
+    group = GroupMembers(
         pods=pods,
         owners=owners,
         agreement=compared[0],
         reworded_count=sum(agreement.same_reasons for agreement in compared),
         agreements={status: counts[status] for status in AgreementStatus if counts[status]},
     )
+    return partial(described.explanation, group)
 
 
 def _worst_first(explanation: Explanation) -> tuple[bool, int, bool, int, str]:

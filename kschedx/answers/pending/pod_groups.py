@@ -25,7 +25,7 @@ from kschedx.answers.question.targets import (
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, join_few_names, join_names, no_progress
-from kschedx.diagnosis.gangs import GroupExplanation, explain_group
+from kschedx.diagnosis.gangs import binds_and_evictions, explain_group
 from kschedx.diagnosis.leads.lead import Lead
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -141,8 +141,8 @@ def _why_group(
     batch = session.batch
     key = key_of(group)
     victims = scheduler.victims(key, cluster)
-    explanation = explain_group(batch.groups[key], batch, cluster, victims, asked)
-    explanation = replace(explanation, leads=_find_leads(session, group, explanation))
+    leads = _find_leads(session, group)
+    explanation = explain_group(batch.groups[key], batch, cluster, victims, asked, leads=leads)
     fixes = None
     # A group that waits for Volcano itself or for terminating pods gets advice without a search.
     if question.with_fixes and (step := gang_step(explanation)):
@@ -171,9 +171,7 @@ def _why_group(
     )
 
 
-def _find_leads(
-    session: _Session, group: PodGroup, explanation: GroupExplanation
-) -> tuple[Lead, ...]:
+def _find_leads(session: _Session, group: PodGroup) -> tuple[Lead, ...]:
     """Return the faults that may be behind a group's state.
 
     These are a broken scheduler, and the faults that the group and its waiting pods report.
@@ -184,7 +182,7 @@ def _find_leads(
     pods = [pod for pod in waiting if _group_of_pod(pod, snapshot) is group]
     need = None
     # If the replay starts the group or evicts for it, the next step is up to the real scheduler.
-    if pods and (explanation.starts or explanation.evicted):
+    if pods and any(binds_and_evictions(session.batch.groups[key_of(group)], session.batch)):
         need = Need(NeedKind.DECISION, pods[0].spec.scheduler_name, certain=False)
     return AllReplays(snapshot, session.setup).leads_for_queued_job([group, *pods], need, cluster)
 

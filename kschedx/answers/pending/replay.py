@@ -19,7 +19,8 @@ from kschedx.advice.remedies.autoscaler.pools import pool_fixes, with_pool_fixes
 from kschedx.advice.remedies.node_search.manual_deletion import find_manual_deletion
 from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
-from kschedx.answers.pending.explaining import explain
+from kschedx.answers.pending.explaining import describe
+from kschedx.answers.pending.explanation_parts import PodFixes
 from kschedx.answers.pending.unknown_fields import drop_unproven_results
 from kschedx.answers.question.setup import Setup, control_plane
 from kschedx.base.parallel import ParallelMap, split_into_parts
@@ -93,40 +94,41 @@ class Replay:
         investigation = investigate(
             self.evidence(pod, with_nodes=with_nodes, with_remedies=with_fixes)
         )
-        explanation = explain(investigation, with_nodes=with_nodes)
-        if with_fixes:
-            return self.with_fixes(explanation, investigation, all_fixes=all_fixes)
-        return explanation
+        described = describe(investigation, with_nodes=with_nodes)
+        without_fixes = described.explanation(described.alone)
+        if not with_fixes:
+            return without_fixes
+        found = self.search_fixes(without_fixes, investigation, all_fixes=all_fixes)
+        return described.explanation(described.alone, found)
 
-    def with_fixes(
+    def search_fixes(
         self,
         explanation: Explanation,
         investigation: Investigation,
         *,
         all_fixes: bool = False,
         only_shown: bool = False,
-    ) -> Explanation:
-        """Search for the fixes of an explained pod, and return the explanation with them.
+    ) -> PodFixes:
+        """Search for the fixes of an explained pod.
 
         The investigation's evidence must have been collected with `with_remedies`.
         """
         if investigation.recovers and not all_fixes:  # --all-fixes may show how to save the wait
-            return replace(explanation, fixes=Fixes())
+            return PodFixes(Fixes())
         evidence = investigation.evidence
         search = PodSearch(investigation, self.scheduler, all_fixes, only_shown)
         advised = advise(search)
-        # None means that no search was made, as opposed to a search that found nothing.
         fixes = advised if advised.items or advised.replays or search.is_searched else None
         scale_up = explanation.scale_up and with_pool_fixes(
             explanation.scale_up, pool_fixes(evidence)
         )
-        what_if = explanation.what_if
+        what_if = None
         if fixes is not None and explanation.situation is Situation.PREEMPTION_WILL_HELP:
             # Which pods to delete by hand is taken from the fixes. The diagnosis does not need it,
             # so the evidence has left it out to save replays.
             by_hand = find_manual_deletion(fixes, evidence.attempt, self.cluster)
             what_if = replace(evidence.what_if, by_hand=by_hand)
-        return replace(explanation, fixes=fixes, scale_up=scale_up, what_if=what_if)
+        return PodFixes(fixes, scale_up, what_if)
 
     def evidence(
         self,

@@ -21,7 +21,7 @@ from kschedx.answers.question.resource_pods import ResourcePods
 from kschedx.answers.question.setup import control_plane_of
 from kschedx.answers.question.targets import find_node, find_object_by_name, kind_named_in_target
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import replace
+from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.diagnosis.evidence import Subject
 from kschedx.diagnosis.investigation import Investigation, investigate
@@ -54,7 +54,7 @@ from kschedx.model.cluster.workloads.pod_counts import (
 from kschedx.model.cluster.workloads.workload_progress import waits_for_first_pod
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.output.reports.explanation import ExplainedWorkload
+from kschedx.output.reports.explanation import ExplainedWorkload, ReportedDiagnosis
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.rows.row import Label, Row
 
@@ -145,38 +145,58 @@ def _awaited_node(pod: Pod) -> str:
     return hostname or pod.status.nominated_node_name
 
 
-def explain_subject(subject: Subject, replays: AllReplays) -> ExplainedWorkload:
-    """Explain a workload or another object itself, apart from its Pending pods."""
-    explained, _ = investigate_subject(subject, replays)
-    return explained
+class InvestigatedSubject(Record):
+    """What is the matter with a subject itself. `ExplainedWorkload` describes the fields."""
+
+    state: WorkloadState
+    diagnosis: ReportedDiagnosis
+    manual_fixes: Fixes
+    """The fixes that need no simulation."""
+    is_fault: bool
+    investigation: Investigation | None = None
+    """None if no fixes are needed, or if none can be simulated."""
+    recovers: bool = False
+
+    def search_fixes(self, replays: AllReplays) -> Fixes:
+        """Return the fixes for the subject itself, found by simulations if that is possible."""
+        if self.investigation is None:
+            return self.manual_fixes
+        from kschedx.advice.searches.workload import WorkloadSearch
+
+        make_control_plane = partial(control_plane_of, replays.setup, replays.snapshot)
+        return advise(WorkloadSearch(self.investigation, make_control_plane))
+
+    def explanation(self, fixes: Fixes | None = None) -> ExplainedWorkload:
+        """Build the report's entry, with the result of `search_fixes` or else the manual fixes."""
+        return ExplainedWorkload(
+            *(getattr(self.state, name) for name in WorkloadState.__struct_fields__),
+            diagnosis=self.diagnosis,
+            fixes=self.manual_fixes if fixes is None else fixes,
+            is_fault=self.is_fault,
+            recovers=self.recovers,
+        )
 
 
-def investigate_subject(
-    subject: Subject, replays: AllReplays
-) -> tuple[ExplainedWorkload, Investigation | None]:
-    """Return the result of `explain_subject`, and the investigation for `with_tested_fixes`.
+def investigate_subject(subject: Subject, replays: AllReplays) -> InvestigatedSubject:
+    """Diagnose a workload or another object itself, apart from its Pending pods."""
+    now = _investigate_present_state(subject, replays)
+    return _after_waiting(now, replays) if now.is_fault or now.manual_fixes.items else now
 
-    The investigation is None if no fixes are needed, or if none can be simulated.
+
+def _after_waiting(now: InvestigatedSubject, replays: AllReplays) -> InvestigatedSubject:
+    """Simulate doing nothing, if that is possible, and add what it shows.
+
+    If the workload recovers, that replaces the diagnosis of its present state.
     """
-    explained, investigation = _investigate_present_state(subject, replays)
-    if investigation is not None and (explained.is_fault or explained.fixes.items):
-        return _after_waiting(explained, investigation, replays)
-    return explained, investigation
-
-
-def _after_waiting(
-    explained: ExplainedWorkload, present: Investigation, replays: AllReplays
-) -> tuple[ExplainedWorkload, Investigation | None]:
-    """Simulate doing nothing, and return the results of `investigate_subject` with what that shows.
-
-    If the workload recovers, that replaces the diagnosis of its `present` state.
-    """
+    present = now.investigation
+    if present is None:
+        return now
     from kschedx.diagnosis.diagnoses.workloads import recovery
 
     subject = present.evidence.subject
     assert subject is not None
     if present.decisive_lead is not None:  # such as a broken controller, or a misspelt image
-        return explained, present
+        return now
     simulations = replays.of(present.evidence.pod).waiting_simulations
     evidence = replace(present.evidence, waiting_simulations=simulations)
     if recovery.RecoversByItself.recognize(evidence):
@@ -184,23 +204,23 @@ def _after_waiting(
         leads = tuple(lead for lead in investigation.leads if not _only_blames_change(lead))
         investigation = replace(investigation, leads=leads)
         if investigation.recovers:
-            recovering = _build_explanation(subject, investigation, is_fault=False)
-            return replace(recovering, fixes=Fixes(), recovers=True), None
+            diagnosis = reported_diagnosis(investigation)
+            return InvestigatedSubject(
+                subject.state, diagnosis, Fixes(), is_fault=False, recovers=True
+            )
     rows = tuple(recovery.rows_on_later_trouble(evidence))
     if not rows:
-        return explained, present
-    diagnosis = explained.diagnosis.with_rows(*rows)
-    return replace(explained, diagnosis=diagnosis), replace(present, evidence=evidence)
+        return now
+    diagnosis = now.diagnosis.with_rows(*rows)
+    return replace(now, diagnosis=diagnosis, investigation=replace(present, evidence=evidence))
 
 
-def _investigate_present_state(
-    subject: Subject, replays: AllReplays
-) -> tuple[ExplainedWorkload, Investigation | None]:
+def _investigate_present_state(subject: Subject, replays: AllReplays) -> InvestigatedSubject:
     """Like `investigate_subject`, but without a look at what waiting brings."""
     from kschedx.diagnosis.diagnoses.workloads.states import PodsNotReady, WorkloadDiagnosis
 
-    if (unused_claim := _explain_unused_claim(subject, replays)) is not None:
-        return unused_claim, None
+    if (unused_claim := _investigate_unused_claim(subject, replays)) is not None:
+        return unused_claim
     investigation = investigate(replays.evidence_of(subject))
     diagnosis = investigation.diagnosis
     assert isinstance(diagnosis, WorkloadDiagnosis)
@@ -210,21 +230,14 @@ def _investigate_present_state(
         leads = tuple(map(_without_blaming_the_change, investigation.leads))
         investigation = replace(investigation, leads=leads)
     is_fault = is_fault or investigation.decisive_lead is not None
-    explained = _build_explanation(subject, investigation, is_fault=is_fault)
     can_simulate = Ability.SIMULATE in replays.setup.scheduler.abilities
-    return explained, investigation if can_simulate else None
-
-
-def with_tested_fixes(
-    explained: ExplainedWorkload, investigation: Investigation, replays: AllReplays
-) -> ExplainedWorkload:
-    """Return the explanation with fixes for the workload itself, found by simulations."""
-    from kschedx.advice.searches.workload import WorkloadSearch
-
-    search = WorkloadSearch(
-        investigation, partial(control_plane_of, replays.setup, replays.snapshot)
+    return InvestigatedSubject(
+        subject.state,
+        reported_diagnosis(investigation),
+        _manual_fixes(investigation),
+        is_fault=is_fault,
+        investigation=investigation if can_simulate else None,
     )
-    return replace(explained, fixes=advise(search))
 
 
 def _only_blames_change(lead: Lead) -> bool:
@@ -244,19 +257,11 @@ def _without_blaming_the_change(lead: Lead) -> Lead:
     return replace(lead, certainty=Certainty.POSSIBLE, in_headline=False, facts=None)
 
 
-def _build_explanation(
-    subject: Subject, investigation: Investigation, *, is_fault: bool
-) -> ExplainedWorkload:
-    """Return the report's entry for a subject, with the fixes that need no simulation."""
-    return ExplainedWorkload(
-        *(getattr(subject.state, name) for name in WorkloadState.__struct_fields__),
-        diagnosis=reported_diagnosis(investigation),
-        fixes=advise(KnownFixes(Proposals(investigation).manual_steps)),
-        is_fault=is_fault,
-    )
+def _manual_fixes(investigation: Investigation) -> Fixes:
+    return advise(KnownFixes(Proposals(investigation).manual_steps))
 
 
-def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWorkload | None:
+def _investigate_unused_claim(subject: Subject, replays: AllReplays) -> InvestigatedSubject | None:
     """Explain an unbound claim that no pod uses, by the diagnosis of a pod that would use it.
 
     Return None if the subject is no such claim, or if that pod shows no problem of the claim.
@@ -290,11 +295,12 @@ def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWor
         getattr(investigation.diagnosis, "overdue", None) is False
         and investigation.decisive_lead is None
     )
-    explained = _build_explanation(subject, investigation, is_fault=not is_young)
-    diagnosis = replace(explained.diagnosis, state="would keep a pod Pending")
+    diagnosis = reported_diagnosis(investigation, state="would keep a pod Pending")
     if not replays.snapshot.lacks_pods:
         diagnosis = diagnosis.with_rows(Row(Label.FOUND, "no pod uses the claim"))
-    return replace(explained, diagnosis=diagnosis)
+    return InvestigatedSubject(
+        subject.state, diagnosis, _manual_fixes(investigation), is_fault=not is_young
+    )
 
 
 def effect_on_cron_job(pod: Pod, replays: AllReplays) -> tuple[str, ...]:
@@ -306,7 +312,7 @@ def effect_on_cron_job(pod: Pod, replays: AllReplays) -> tuple[str, ...]:
     if cron_job is None:
         return ()
     subject = subject_for(cron_job, snapshot, replays.setup.server)
-    diagnosis = explain_subject(subject, replays).diagnosis
+    diagnosis = investigate_subject(subject, replays).diagnosis
     if diagnosis.code != "jobs-unfinished":
         return ()
     return (f"this affects CronJob {cron_job.name}: {diagnosis.reason}",)
@@ -322,22 +328,20 @@ def held_up_workloads(
     troubled = troubled_workloads(replays.snapshot, namespace, replays.setup.server, selector)
     for workload, pods, state in troubled:
         subject = Subject(workload, pods, state)
-        explained, investigation = _investigate_present_state(subject, replays)
+        now = _investigate_present_state(subject, replays)
         if replays.snapshot.lacks_pods:
             from kschedx.diagnosis.diagnoses.workloads.states import count_unseen_pods
 
             # The workload's status may count pods that the input does not have.
             unseen = count_unseen_pods(replays.evidence_of(subject))
-            explained = replace(explained, existing=explained.existing + unseen)
-        diagnosis = explained.diagnosis
+            now = replace(now, state=replace(state, existing=state.existing + unseen))
+        diagnosis = now.diagnosis
         # "pods-missing" names no cause by itself, so it needs a lead that does.
         has_cause = diagnosis.code != "pods-missing" or any(
             lead.in_headline for lead in diagnosis.leads
         )
-        if explained.is_fault and has_cause:
-            if investigation is not None:
-                explained, _ = _after_waiting(explained, investigation, replays)
-            yield explained
+        if now.is_fault and has_cause:
+            yield _after_waiting(now, replays).explanation()
 
 
 def require_namespace(snapshot: Snapshot, name: str | None) -> None:

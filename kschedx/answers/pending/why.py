@@ -21,7 +21,8 @@ from kschedx.answers.overview.notes import (
     nodes_held_by,
     recovery_rows,
 )
-from kschedx.answers.pending.explaining import explain, summarize, verdict_of
+from kschedx.answers.pending.explaining import describe, summarize, verdict_of
+from kschedx.answers.pending.explanation_parts import DescribedPod, PodFixes
 from kschedx.answers.pending.grouping import OutlinedPod, group_by_reasons, group_pods
 from kschedx.answers.pending.outline import Outline, outline_of
 from kschedx.answers.pending.replay import AllReplays, Replay, map_pending, pods_in
@@ -33,7 +34,6 @@ from kschedx.answers.pending.subjects import (
     investigate_subject,
     require_namespace,
     subject_for,
-    with_tested_fixes,
 )
 from kschedx.answers.pending.why_additions import (
     all_notes,
@@ -414,8 +414,8 @@ def _group_of_one(
     pod: Pod, investigation: Investigation, question: WhyQuestion, replays: AllReplays
 ) -> PodGroups:
     outline = outline_of(investigation)
-    explanation = explain(investigation, outline, with_nodes=question.with_nodes)
-    return group_pods(replays, [OutlinedPod(pod, outline, explanation)])
+    described = describe(investigation, outline, with_nodes=question.with_nodes)
+    return group_pods(replays, [OutlinedPod(pod, outline, described)])
 
 
 def _explain_all_pending(
@@ -490,7 +490,8 @@ def _explain_workload(
     groups = group_pods(replays, outlined, outdated)
     explanations = sort_template_faults_first(groups.explanations, subject.pods, outdated)
     groups = replace(groups, explanations=explanations)
-    workload, investigation = investigate_subject(subject, replays)
+    investigated = investigate_subject(subject, replays)
+    workload = investigated.explanation()
     name = f"{subject.state.namespace}/{subject.state.name}".lstrip("/")
     asked = f"{subject.state.kind} {name}"
     rejected = rejected_pods(subject.pods, replays.snapshot)
@@ -498,8 +499,7 @@ def _explain_workload(
         preview = _preview(groups, OneObject(asked, workload, rejected), replays)
         if settled := preview.settled_before_fixes:
             question.on_settled(preview, settled)
-        if investigation is not None:
-            workload = with_tested_fixes(workload, investigation, replays)
+        workload = investigated.explanation(investigated.search_fixes(replays))
         groups = explainer.with_fixes(groups, has_workload_fixes=bool(workload.fixes.items))
     return groups, OneObject(asked, workload, rejected)
 
@@ -516,13 +516,13 @@ class _Explainer(Record):
         """Return the outline of each of the given pods that is Pending.
 
         A report shows only the *leader* of each group, the pod with the lowest key. So only the
-        pods that may be leaders also get an explanation.
+        pods that may be leaders are also put into words.
         """
         pending = {pod.key: pod for pod in pods if pod.pending}
         lowest_key = min(pending, default="")  # This pod certainly leads its group.
         leader_keys: dict[object, str] = {}  # The lowest pod key in each group so far.
 
-        def explain_pod(replay: Replay, pod: Pod) -> tuple[Outline, Explanation | None]:
+        def describe_pod(replay: Replay, pod: Pod) -> tuple[Outline, DescribedPod | None]:
             investigation = self._investigate(replay, pod)
             if self._wants_fixes and pod.key == lowest_key:
                 self.saved_investigations[lowest_key] = investigation
@@ -534,23 +534,23 @@ class _Explainer(Record):
             with_nodes = self.question.with_nodes
             if self.question.for_short_screen and not (self.question.target or with_nodes):
                 return outline, summarize(investigation, outline)
-            return outline, explain(investigation, outline, with_nodes=with_nodes)
+            return outline, describe(investigation, outline, with_nodes=with_nodes)
 
         # The simulations for fixes share one work limit, which other processes could not draw on.
         map_function = map_sequentially if self._wants_fixes else self.question.spread
-        results = map_pending(self.replays, pending.values(), explain_pod, map_function)
+        results = map_pending(self.replays, pending.values(), describe_pod, map_function)
 
         # `map_pending` works on only one of several equal pods. A leader may thus have received the
-        # result of a pod with a higher key, without an explanation. Explain such pods now.
+        # result of a pod with a higher key, which has no words. Describe such pods now.
         pods_to_redo = []
         for leader, *_ in group_by_reasons(OutlinedPod(pod, *result) for pod, result in results):
-            if leader.explanation is None:
+            if leader.described is None:
                 pods_to_redo.append(pending[leader.outline.pod_key])
         leader_keys.clear()
-        redone = {pod.key: explain_pod(self.replays.of(pod), pod) for pod in pods_to_redo}
+        redone = {pod.key: describe_pod(self.replays.of(pod), pod) for pod in pods_to_redo}
         return [
-            OutlinedPod(pod, *redone.get(outline.pod_key, (outline, explanation)))
-            for pod, (outline, explanation) in results
+            OutlinedPod(pod, *redone.get(outline.pod_key, (outline, described)))
+            for pod, (outline, described) in results
         ]
 
     @property
@@ -568,14 +568,13 @@ class _Explainer(Record):
         # A workload's own fixes are numbered after those of all its pods, so all must be known.
         only_shown = self.question.for_short_screen and not has_workload_fixes
 
-        def search(explanation: Explanation) -> Explanation:
-            if only_shown and explanation is not groups.explanations[0]:
-                return explanation
+        def search(explanation: Explanation) -> PodFixes:
             pod = self.replays.snapshot.all(Pod)[explanation.pod.key]
             replay = self.replays.of(pod)
             investigation = self.saved_investigations.get(pod.key) or self._investigate(replay, pod)
-            return replay.with_fixes(
+            return replay.search_fixes(
                 explanation, investigation, all_fixes=self.question.all_fixes, only_shown=only_shown
             )
 
-        return replace(groups, explanations=tuple(map(search, groups.explanations)))
+        searched = groups.explanations[:1] if only_shown else groups.explanations
+        return groups.with_fixes({each.pod.key: search(each) for each in searched})

@@ -7,9 +7,12 @@ those parts, and `why_report` then builds the report in one step.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import partial
+from typing import Protocol
 
 from kschedx.advice.fixes import Fixes
+from kschedx.answers.pending.explanation_parts import PodFixes
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.rejections.node_report import PodOnNode
 from kschedx.diagnosis.reported.placement import RejectedPods
@@ -24,6 +27,12 @@ from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.row import Row
 
 
+class ExplanationBuilder(Protocol):
+    """Builds the explanation of one group of pods, with or without fixes."""
+
+    def __call__(self, found: PodFixes = ..., /) -> Explanation: ...
+
+
 class PodGroups(Record):
     """The Pending pods of a question, with one explanation for the pods with the same causes."""
 
@@ -34,6 +43,14 @@ class PodGroups(Record):
     scheduler: str
     """The names of the schedulers that were replayed for the pods."""
     version_assumed: bool
+    builders: Mapping[str, ExplanationBuilder]
+    """The builder of each explanation, by the key of its first pod."""
+
+    def with_fixes(self, found: Mapping[str, PodFixes]) -> PodGroups:
+        """Build some explanations anew, with the fixes that `found` has for their first pods."""
+        rebuilt = {key: self.builders[key](fixes) for key, fixes in found.items()}
+        explanations = tuple(rebuilt.get(each.pod.key, each) for each in self.explanations)
+        return replace(self, explanations=explanations)
 
 
 class Siblings(Record):
@@ -134,8 +151,8 @@ class WhyParts(Record):
             return self.excerpt.notes
         return self.target.notes if isinstance(self.target, AllPods) else self.groups.notes
 
-    def with_explanations(self, explanations: tuple[Explanation, ...]) -> WhyParts:
-        return replace(self, groups=replace(self.groups, explanations=explanations))
+    def with_fixes(self, found: Mapping[str, PodFixes]) -> WhyParts:
+        return replace(self, groups=self.groups.with_fixes(found))
 
 
 def why_report(

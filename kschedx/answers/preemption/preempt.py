@@ -20,7 +20,7 @@ from kschedx.advice.pipeline import advise
 from kschedx.advice.problem import Problem
 from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.culprit import workloads_left_short
-from kschedx.answers.pending.explaining import explain
+from kschedx.answers.pending.explaining import describe
 from kschedx.answers.pending.replay import AllReplays
 from kschedx.answers.pending.why import WhyQuestion, kueue_admissions_of, why
 from kschedx.answers.preemption.preempt_rows import (
@@ -213,7 +213,8 @@ def _preempt_for_pod(
     )
     with_fixes = question.with_fixes and not (pod.spec.node_name or fits_already)
     investigation = _investigate(attempt, trials, with_fixes=with_fixes)
-    diagnosis = explain(investigation).diagnosis
+    described = describe(investigation)
+    diagnosis = described.explanation(described.alone).diagnosis
     shown_diagnosis = diagnosis if not attempt.winners or dry_run.may_lack_blocking_pods else None
     shows_outlook = not (assumed or attempt.winners or dry_run.on_node)
 
