@@ -21,7 +21,6 @@ from tests.conformance.rollouts import every_order
 from tests.judges.databases.generate import NAME, PRIORITY
 from tests.judges.databases.stand_ins import is_instance, is_ready
 from tests.judges.live.control_plane import Raw
-from tests.judges.new_classes import with_any_new_class
 from tests.judges.workloads.compare import MAX_ORDERS
 from tests.loading import snapshot_from_objects
 from tests.questions import ask
@@ -96,8 +95,7 @@ def commands_for(record: Raw, folder: Path) -> list[str]:
 
 def _is_recorded(commands: list[str], record: Raw) -> bool:
     """It does not matter where the lines end."""
-    printed, recorded = (" && ".join(each) for each in (commands, record["commands"]))
-    return with_any_new_class(printed) == with_any_new_class(recorded)
+    return " && ".join(commands) == " && ".join(record["commands"])
 
 
 def _commands_in(script: str) -> list[str]:

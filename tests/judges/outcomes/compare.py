@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.judges.live.control_plane import Raw
-from tests.judges.new_classes import with_any_new_class
 from tests.judges.outcomes.answers import actions, ask, numbered_fixes, write_files
 
 AGREES, DIFFERS, NO_PROMISE, OUTDATED = "agrees", "differs", "no promise", "outdated"
@@ -136,10 +135,5 @@ def replay(record: Raw) -> Verdict:
         write_files(files, Path(name))
         answer = ask([*record["question"], "-f", "snapshot.json"], Path(name))
     fixes = answer.promise, *numbered_fixes(answer.report)  # it may have become a later one
-    recorded = _comparable(record["actions"])
-    fix = next((each for each in fixes if _comparable(actions(each)) == recorded), None)
+    fix = next((each for each in fixes if actions(each) == record["actions"]), None)
     return judge(fix, record["end"]) if fix else Verdict(OUTDATED)
-
-
-def _comparable(steps: list[list[str]]) -> list[tuple[str, str]]:
-    return [(code, with_any_new_class(command)) for code, command in steps]
