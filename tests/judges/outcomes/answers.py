@@ -45,8 +45,6 @@ class Answer(NamedTuple):
         if fix and fix["approach"] != "wait":
             rows = self.shown.rows
             said = [rows[label] for label in rows.keys() - {"Run", "Check"}]
-            if "in the table above" in rows.get("Harm", ""):
-                said.append(self.text.partition("  EVICTED ")[2].partition("\n\n")[0])
             return fix | {"sentences": [self.shown.action, *said]}
         outcome = None
         if report["kind"] == "PreemptReport" and not report["isClassAssumed"]:
