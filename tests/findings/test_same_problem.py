@@ -89,6 +89,17 @@ def test_refusals_of_one_command_stay_apart_if_they_name_other_objects():
     assert [risk["code"] for risk in answer["assessment"]["risks"]].count("refused") == 2
 
 
+@pytest.mark.parametrize(("names", "count"), [("bb", 1), ("bc", 2)])
+def test_refusals_of_one_field_stay_apart_if_they_have_other_values(names, count):
+    manifests = "".join(database(serviceName=name) for name in names)
+    write({"cluster.yaml": COMPLETE + node("a") + database(serviceName="a"), "db.yaml": manifests})
+    command = "kubectl", "apply", "-f", "db.yaml"
+
+    answer = json.loads(ask("try", "-f", "cluster.yaml", "-o", "json", *command).out)
+
+    assert [risk["code"] for risk in answer["assessment"]["risks"]].count("refused") == count
+
+
 def test_doubts_of_one_kind_stay_apart_if_they_name_other_objects():
     metadata = ({"name": name, "namespace": "prod"} for name in "ab")
     roles = "".join(document("rbac.authorization.k8s.io/v1", "Role", each) for each in metadata)

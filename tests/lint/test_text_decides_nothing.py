@@ -61,15 +61,13 @@ FOR_DISPLAY = {
     "changes/verdicts/assessment.py: Assessment._causes_of_other_losses",
     "changes/verdicts/assessment.py: Assessment._risks_named_with_worst",
     "changes/verdicts/assessment.py: Assessment._risks_not_shown_elsewhere",
+    "changes/verdicts/assessment.py: Assessment.of",
     "changes/verdicts/same_risk.py: is_same_risk",
     "findings/check.py: _mark_if_not_new",
     "findings/rules.py: group_by_origin",
 }
 """The functions that only lay an answer out, mostly so that it does not say a thing twice."""
 ASK_IF_UNCHANGED = {
-    "changes/detection/detectors/refused.py: _refused_commands",
-    "changes/verdicts/assessment.py: Assessment.of",
-    "changes/verdicts/risk.py: Doubt.key",
     "findings/check.py: compare_with_base",
 }
 """The functions that ask whether the same code writes the same text about two problems.
@@ -141,13 +139,17 @@ def searches_for_phrase(node: ast.AST) -> bool:
     return any(map(is_phrase, operands)) and not any(map(FOREIGN_TEXTS.search, texts))
 
 
+def makes_subject(node: ast.AST) -> bool:
+    return ast.unparse(node).partition(".")[0] in ("RiskSubject", "Uncertainty", "Objection")
+
+
 def uses_text_as_key(node: ast.AST) -> bool:
     match node:
         case ast.SetComp(elt=key) | ast.DictComp(key=key):
             return has_own_words(key)
         case ast.Call(func=ast.Attribute(attr="setdefault" | "add"), args=[key, *_]):
             return has_own_words(key)
-        case ast.Call(func=ast.Attribute(value=ast.Name(id="RiskSubject")), args=details):
+        case ast.Call(func=ast.Attribute(value=maker), args=details) if makes_subject(maker):
             return any(last_name(detail) in TEXT_FIELDS | OWN_WORDS for detail in details)
     return False
 
@@ -226,6 +228,8 @@ def test_no_exception_outlives_its_need() -> None:
         "known = {refusal.message for refusal in refusals}",
         "by_message.setdefault(doubt.message, doubt)",
         "subject = RiskSubject.of(Aspect.COMMAND, error.message)",
+        "subject = Uncertainty.QUOTA.of(name, refusal.clause)",
+        "subject = Objection.ADMISSION.of(refusal.message)",
     ],
 )
 def test_reading_of_a_text_is_found(body: str) -> None:
@@ -265,3 +269,44 @@ def test_risk_has_a_subject_if_its_code_and_workload_do_not_identify_it() -> Non
 
     assert has_subject
     assert [place for place, has_one in has_subject.items() if not has_one] == []
+
+
+def identifies_doubt(call: ast.Call) -> bool:
+    """Return whether a doubt has a subject, with values if its message has any."""
+    given = {keyword.arg: keyword.value for keyword in call.keywords}
+    positional = call.args[1:2] if last_name(call.func) == "Doubt" else []
+    match given.get("subject", *positional):
+        case None:
+            return False
+        case ast.Call(args=[]):
+            return "objects" in given or not isinstance(call.args[0], ast.JoinedStr)
+    return True
+
+
+def test_doubt_has_a_subject_with_the_values_of_its_message() -> None:
+    """Without them, a doubt that a fix adds could pass for one that the change had already."""
+    is_identified = {
+        f"{path.name}:{node.lineno}": identifies_doubt(node)
+        for path in PACKAGE.rglob("*.py")
+        if re.search("Doubt|Undecided|add_doubt", source := path.read_text())
+        for node in ast.walk(ast.parse(source))
+        if isinstance(node, ast.Call)
+        and last_name(node.func) in ("Doubt", "UndecidedError", "add_doubt")
+    }
+
+    assert is_identified
+    assert [place for place, has_one in is_identified.items() if not has_one] == []
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "Doubt('a wait is not simulated')",
+        "request.add_doubt(f'a wait for {name} is not simulated', subject=Uncertainty.WAIT.of())",
+    ],
+)
+def test_doubt_without_values_is_found(source: str) -> None:
+    call = ast.parse(source, mode="eval").body
+
+    assert isinstance(call, ast.Call)
+    assert not identifies_doubt(call)

@@ -31,6 +31,7 @@ from kschedx.changes.detection.refusals.fields import (
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import runs_to_completion
 from kschedx.model.cluster.wording.references import ObjectName
@@ -150,11 +151,17 @@ def _find_doubts_about_completion(plan: ApplyPlan, outcomes: Outcomes) -> dict[O
                 f"{target.conflicts} needs --force-conflicts: {apply_conflict_origin(target).label}"
             )
             doubts[target.shown_name] = Summary(
-                "the upgrade may fail with a conflict", (Row(Label.WHY, why),)
+                "the upgrade may fail with a conflict",
+                (Row(Label.WHY, why),),
+                unknown=Uncertainty.CONFLICT.of(target.shown_name),
             )
     for name, why in plan.unknown_fields:
         if name in succeeding:
-            doubts[name] = Summary("the manifest has unknown fields", (Row(Label.WHY, why),))
+            doubts[name] = Summary(
+                "the manifest has unknown fields",
+                (Row(Label.WHY, why),),
+                unknown=Uncertainty.EFFECT_OF_FIELDS.of(name),
+            )
     return doubts
 
 
@@ -344,8 +351,15 @@ def _find_doubts_about_removals(
     """
     for name, outcome in keeping.items():
         if refused:
-            yield name, Summary("the API server may refuse it", (Row(Label.WHY, refused),))
+            yield (
+                name,
+                Summary(
+                    "the API server may refuse it",
+                    (Row(Label.WHY, refused),),
+                    unknown=Uncertainty.REFUSED_APPLY.of(name),
+                ),
+            )
         elif outcome.may_not_finish != removing[name].may_not_finish:
             verb = "keeps" if outcome.may_not_finish else "drops"
             cause = f"it may get stuck if the cluster {verb} what the manifests leave out"
-            yield name, Summary(cause)
+            yield name, Summary(cause, unknown=Uncertainty.REMOVED_FIELDS.of(name))

@@ -16,6 +16,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of_write
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.validation import InvalidField, format_path
@@ -98,14 +99,22 @@ class FieldTreatments(Record, dict=True):
                 f"what {without_api_group(name)} does to pods is not simulated",
                 code=_doubt_code_for(name),
                 objects=(name,),
+                subject=Uncertainty.EFFECT_OF_OBJECT.of(),
             )
         elif unknown_changes:
             fields = list(dict.fromkeys(_describe_field(change) for change in unknown_changes))
+            paths = dict.fromkeys(map(_doubted_path, unknown_changes))
             message = (
                 f"the effect of {join_few_names(fields)} in {without_api_group(name)} "
                 "is not simulated"
             )
-            yield Doubt(message, is_about_outcome=False, code=DoubtCode.FIELD, objects=(name,))
+            yield Doubt(
+                message,
+                is_about_outcome=False,
+                code=DoubtCode.FIELD,
+                objects=(name,),
+                subject=Uncertainty.EFFECT_OF_FIELDS.of(*paths),
+            )
 
     @cached_property
     def _changes_and_treatments(self) -> Sequence[tuple[FieldChange, Treatment]]:
@@ -167,6 +176,12 @@ def _has_only_harmless_finalizers(change: FieldChange) -> bool:
     return all(finalizer.startswith(_HARMLESS_FINALIZERS) for finalizer in added)
 
 
+def _doubted_path(change: FieldChange) -> str:
+    """Return the path of a changed field, cut off below a field such as `ownerReferences`."""
+    is_whole = change.path[0] != "metadata" or change.path[-2:-1] == ("annotations",)
+    return format_path(change.path if is_whole else change.path[:2])
+
+
 def _describe_field(change: FieldChange) -> str:
     """Return a changed field as a message names it, such as "ownerReferences" or "spec.podCIDR"."""
     if change.path[-2:-1] == ("annotations",):
@@ -187,16 +202,19 @@ def deletion_doubts(write: Write, cluster: Snapshot) -> Iterator[Doubt]:
     role = role_of_write(write, cluster)
     name = write.name
     deleted = without_api_group(name) if name.name else f"{without_api_group(name).kind} objects"
+    subject = Uncertainty.EFFECT_OF_DELETION.of(role)
     if role is KindRole.MAY_CHANGE_PODS:
         message = f"what the deletion of {deleted} does to pods is not simulated"
-        yield Doubt(message, code=_doubt_code_for(name), objects=(name,))
+        yield Doubt(message, subject, code=_doubt_code_for(name), objects=(name,))
     elif role is KindRole.OTHER and _may_own_objects(write):
         message = f"the change deletes {deleted}, and what goes with it is not simulated"
-        yield Doubt(message, is_about_outcome=False, code=_doubt_code_for(name), objects=(name,))
+        yield Doubt(
+            message, subject, is_about_outcome=False, code=_doubt_code_for(name), objects=(name,)
+        )
     elif role in _DELETION_DOUBT_BY_ROLE:
         code, affected = _DELETION_DOUBT_BY_ROLE[role]
         message = f"the change deletes {deleted}, and {affected} is not simulated"
-        yield Doubt(message, is_about_outcome=False, code=code, objects=(name,))
+        yield Doubt(message, subject, is_about_outcome=False, code=code, objects=(name,))
 
 
 def _may_own_objects(write: Write) -> bool:

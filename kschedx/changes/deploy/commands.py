@@ -32,6 +32,7 @@ from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.missing_input import how_to_save_rows
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Service, ServiceAccount
 from kschedx.model.api.karpenter import NodePool
@@ -45,7 +46,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents
-from kschedx.replay.apiserver.errors import NoNamespaceError, RefusedError
+from kschedx.replay.apiserver.errors import NoNamespaceError, Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.write import Deleted, Stored, Write
@@ -136,7 +137,11 @@ class Command(Record, kw_only=True):
             request.not_in_input_errors.append(error)
         elif is_missing and (owned := server.dependent_of_unread(in_namespace)):
             name = in_namespace.object_name
-            request.add_doubt(f"the input lacks {name}, which owns {owned}", DoubtCode.NOT_READ)
+            request.add_doubt(
+                f"the input lacks {name}, which owns {owned}",
+                DoubtCode.NOT_READ,
+                subject=Uncertainty.UNREAD_OWNER.of(name),
+            )
         else:
             request.refusals.append(error)
 
@@ -199,8 +204,11 @@ class Command(Record, kw_only=True):
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         """Handle a selection that matches no object. By default, the command is refused."""
         # kubectl is silent about this for some verbs, but a wrong selector must not pass as OK.
+        named = self.selection.named[0]
+        namespace = None if self.selection.all_namespaces else self._namespace(named, server)
+        subject = Objection.NO_MATCH.of(named.kind.name, namespace, str(self.selection.labels))
         request.refusals.append(
-            RefusedError(self._describe_no_match(server), code="no-such-object")
+            RefusedError(self._describe_no_match(server), code="no-such-object", subject=subject)
         )
 
     def _describe_no_match(self, server: ScriptServer) -> str:
@@ -287,7 +295,14 @@ class UnreadableLine(Command, kw_only=True):
     error: KschedxError
 
     def send(self, server: ScriptServer) -> Request:
-        return Request(doubts=[Doubt(self.error.message)])
+        return Request(
+            doubts=[
+                Doubt(
+                    self.error.message,
+                    subject=Uncertainty.UNREADABLE_LINE.of(self.line, self.error.code),
+                )
+            ]
+        )
 
 
 class ReadObjects(Command, kw_only=True):
@@ -406,7 +421,11 @@ class EditObjects(ChangingCommand, kw_only=True):
             address = self._address(named, server)
             before = server.snapshot.contents_of(*address) or ConfigContents()
             if not before.exists:
-                raise RefusedError(f"no {ObjectName(*address)}", code="no-such-object")
+                raise RefusedError(
+                    f"no {ObjectName(*address)}",
+                    code="no-such-object",
+                    subject=Objection.NOT_FOUND.of(ObjectName(*address)),
+                )
             server.edited.add(ObjectName(*address))
             request.rewritten[address] = contents_after_patch(self.patch, before)
 
@@ -454,7 +473,10 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                 if not item.spec.node_name:
                     request.deferred_deletions.append(item)
                     continue
-                request.add_doubt(f"the pod that replaces {item.key} is not simulated")
+                request.add_doubt(
+                    f"the pod that replaces {item.key} is not simulated",
+                    subject=Uncertainty.POD_REPLACEMENT.of(item.key),
+                )
             try:
                 request.writes.append(server.delete(RequestedObject.of(item), orphans=self.orphans))
             except RefusedError as error:
@@ -473,7 +495,9 @@ class DeleteObjects(ChangingCommand, kw_only=True):
         # No pod needs an object with the role OTHER, so it does not matter which of them go.
         if needs_listing and role is not KindRole.OTHER:
             raise UndecidedError(
-                f"no {kind.name} was read, so it is not known which it deletes", DoubtCode.NOT_READ
+                f"no {kind.name} was read, so it is not known which it deletes",
+                DoubtCode.NOT_READ,
+                subject=Uncertainty.DELETED_OBJECTS.of(kind.name),
             )
         request.deleted_untracked_names.append(ObjectName(kind_name, namespace, name))
         if role is KindRole.REFERRED_TO:  # pods refer to the object, as to a Secret
@@ -490,7 +514,10 @@ class DeleteObjects(ChangingCommand, kw_only=True):
             # A CustomResourceDefinition is named PLURAL.GROUP, which also names its kind.
             request.deleted_owners.append(DeletedOwner(named.name))
             resources = named.name or "custom resources"
-            request.add_doubt(f"it deletes all {resources}, whose finalizers are not simulated")
+            request.add_doubt(
+                f"it deletes all {resources}, whose finalizers are not simulated",
+                subject=Uncertainty.FINALIZERS.of(named.name),
+            )
         elif not (role in (KindRole.ROUTES, KindRole.GIVES_RIGHTS) and self._removes_app):
             kind_with_group = (
                 kind.name if isinstance(kind, OtherKind) else f"{kind.kind}.{kind.groups[0]}"
@@ -531,7 +558,9 @@ class DrainNodes(ChangingCommand, kw_only=True):
         self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
     ) -> None:
         if kind.type is not Node:
-            raise RefusedError(f"a {kind.kind} is no node")
+            raise RefusedError(
+                f"a {kind.kind} is no node", subject=Objection.WRONG_KIND.of(kind.kind)
+            )
         super()._send_tracked(named, kind, server, request)
 
 
@@ -563,13 +592,17 @@ class WaitFor(Command, kw_only=True):
         for item in request.found_objects:
             if isinstance(item, Rollable) and not item.replaces_pods:
                 raise RefusedError(
-                    f"{ObjectName.of(item)} has the strategy OnDelete, and so no rollout status"
+                    f"{ObjectName.of(item)} has the strategy OnDelete, and so no rollout status",
+                    subject=Objection.NO_ROLLOUT_STATUS.of(ObjectName.of(item)),
                 )
 
     def _send_untracked(
         self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
-        raise UndecidedError(f"a wait for a {named.kind.name} is not simulated")
+        raise UndecidedError(
+            f"a wait for a {named.kind.name} is not simulated",
+            subject=Uncertainty.WAIT.of(named.kind.name),
+        )
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         if self.condition != "delete":
@@ -587,4 +620,9 @@ def _kind_not_read_error(kind: Kind, server: ScriptServer) -> UndecidedError:
     rows = how_to_save_rows(server.snapshot, kind.name)
     # The plural of a custom kind may be an ordinary word, as in "no clusters were read".
     objects = f"{kind.name} objects" if kind.custom else kind.plural
-    return UndecidedError(f"no {objects} were read", DoubtCode.NOT_READ, rows)
+    return UndecidedError(
+        f"no {objects} were read",
+        DoubtCode.NOT_READ,
+        rows,
+        subject=Uncertainty.UNREAD_KIND.of(kind.name),
+    )

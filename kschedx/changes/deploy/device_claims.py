@@ -7,6 +7,7 @@ come after the script.
 
 from collections.abc import Iterator
 
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt
 from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import RESOURCE_CLAIM, RESOURCE_CLAIM_TEMPLATE
@@ -24,9 +25,15 @@ def doubts_about_device_claim(write: Write, world: World) -> Iterator[Doubt]:
     if isinstance(old, RESOURCE_CLAIM.if_loaded):
         is_in_use = bool(old.status.reserved_for) or _is_generated_for_pod(old, world)
         if is_in_use or _has_other_users(old, world):
-            yield Doubt(f"what the change of {write.name} does to its users is not simulated")
+            yield Doubt(
+                f"what the change of {write.name} does to its users is not simulated",
+                subject=Uncertainty.EFFECT_OF_OBJECT.of(write.name),
+            )
     elif isinstance(old, RESOURCE_CLAIM_TEMPLATE.if_loaded) and _has_other_users(old, world):
-        yield Doubt(f"what the change of {write.name} does to later pods is not simulated")
+        yield Doubt(
+            f"what the change of {write.name} does to later pods is not simulated",
+            subject=Uncertainty.EFFECT_OF_OBJECT.of(write.name),
+        )
 
 
 def _is_generated_for_pod(claim: Object, world: World) -> bool:

@@ -6,6 +6,7 @@ reports as not checked.
 """
 
 from kschedx.base.errors import KschedxError, UsageError
+from kschedx.changes.verdicts.doubt_subject import DoubtSubject
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.rows.row import Row
 
@@ -36,10 +37,15 @@ class UndecidedError(Exception):
     """
 
     def __init__(
-        self, message: str, code: DoubtCode = DoubtCode.NOT_SIMULATED, rows: tuple[Row, ...] = ()
+        self,
+        message: str,
+        code: DoubtCode = DoubtCode.NOT_SIMULATED,
+        rows: tuple[Row, ...] = (),
+        *,
+        subject: DoubtSubject,
     ) -> None:
         super().__init__(message)
-        self.doubt = Doubt(message, rows=rows, code=code)
+        self.doubt = Doubt(message, subject, rows=rows, code=code)
 
 
 def with_line_number(error: KschedxError, line: int) -> KschedxError:

@@ -9,13 +9,16 @@ Deployments, or does not, as with Secrets and Ingresses.
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field
 from kschedx.base.words import kind_spellings
+from kschedx.changes.verdicts.doubt_subject import DoubtSubject
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.api.field_paths import field_at
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import ConfigContents
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.write import Refused, Write
 
 
@@ -50,15 +53,28 @@ class RefusedWriteError(RefusedError):
     """Error for an object with a field that the API server refuses."""
 
     def __init__(self, write: Refused, problem: str, hint: str | None) -> None:
-        super().__init__(problem, hint)
+        refusal = write.first_refusal
+        subject = Objection.INVALID_FIELD.of(
+            write.name, refusal.field, refusal.path, refusal.fault, _refused_value(write)
+        )
+        super().__init__(problem, hint, subject=subject)
         self.write = write
+
+
+def _refused_value(write: Refused) -> str | float | None:
+    """Return the value of the refused field; None if it is unset, a list or a mapping."""
+    path = tuple(f"[{key}]" if isinstance(key, int) else key for key in write.first_refusal.path)
+    value = field_at(write.after.document, path)
+    return value if isinstance(value, str | int | float) else None
 
 
 class RefusedPodError(RefusedError):
     """Error for a valid pod that admission refuses. Its write stays among the request's."""
 
-    def __init__(self, write: Write, problem: str) -> None:
-        super().__init__(problem)
+    def __init__(self, write: Write, refusal: CreationRefusal) -> None:
+        problem = f"the API server refuses Pod {write.name.key}: {refusal.message}"
+        subject = Objection.ADMISSION.of(write.name, refusal.code, refusal.about)
+        super().__init__(problem, subject=subject)
         self.write = write
 
 
@@ -87,7 +103,7 @@ class Request(Record):
     """What the command leaves of ConfigMaps and Secrets, by kind, namespace and name."""
     deleted_owners: list[DeletedOwner] = field(default_factory=list)
     """The deleted untracked objects that may own pods or workloads."""
-    refusals: list[KschedxError] = field(default_factory=list)
+    refusals: list[RefusedError] = field(default_factory=list)
     """The errors that kubectl would print. Most verbs then go on with the other objects."""
     not_in_input_errors: list[KschedxError] = field(default_factory=list)
     """The "not found" errors for objects that may exist, because the input lacks their kind.
@@ -107,9 +123,11 @@ class Request(Record):
     services_without_pods: list[str] = field(default_factory=list)
     """The keys of the Services that select no Ready pod at the moment of their write."""
 
-    def add_doubt(self, message: str, code: DoubtCode = DoubtCode.NOT_SIMULATED) -> None:
+    def add_doubt(
+        self, message: str, code: DoubtCode = DoubtCode.NOT_SIMULATED, *, subject: DoubtSubject
+    ) -> None:
         """Note something that is not simulated, and that may change how the script ends."""
-        self.doubts.append(Doubt(message, code=code))
+        self.doubts.append(Doubt(message, subject, code=code))
 
     @property
     def is_undecided(self) -> bool:

@@ -31,6 +31,7 @@ from kschedx.changes.deploy.waits import make_wait_test
 from kschedx.changes.deploy.writes import SimulationWriter
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import Drain, DrainEnd, Maintenance
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
@@ -43,7 +44,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.corrections import FieldCorrection
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.write import Deleted, Write
 from kschedx.replay.simulate.change import Action, RemoveNode, Settle, Wait
 from kschedx.replay.simulate.control_plane import ControlPlane
@@ -226,7 +227,10 @@ class RunScript(Action):
         world = simulation.world
         nodes = tuple(dict.fromkeys(names))
         if new_nodes := [name for name in nodes if name not in world.initial.cluster.nodes]:
-            end.request.add_doubt(f"the drain of the new node {new_nodes[0]} is not simulated")
+            end.request.add_doubt(
+                f"the drain of the new node {new_nodes[0]} is not simulated",
+                subject=Uncertainty.DRAIN_OF_NEW_NODE.of(new_nodes[0]),
+            )
             return end
         plan = Maintenance(self.plane, world.initial.snapshot, nodes, options, timing=world.timing)
         if self.amend_drain:
@@ -248,11 +252,17 @@ class RunScript(Action):
         for item in items:
             is_met = make_wait_test(item, wait, simulation, self.plane)
             if is_met is None:
-                request.add_doubt(f"a wait for {ObjectName.of(item)} is not simulated")
+                request.add_doubt(
+                    f"a wait for {ObjectName.of(item)} is not simulated",
+                    subject=Uncertainty.WAIT.of(ObjectName.of(item)),
+                )
                 continue
             if timeout == 0 and not is_met(world):
                 request.refusals.append(
-                    RefusedError("it looks only once with --timeout=0, and that is too early")
+                    RefusedError(
+                        "it looks only once with --timeout=0, and that is too early",
+                        subject=Objection.TOO_EARLY.of(),
+                    )
                 )
                 return end
             Settle(is_met).perform(simulation)
@@ -363,7 +373,8 @@ def _collect_deferred_writes(ends: Sequence[CommandEnd]) -> dict[ObjectName, Wri
             is_cron_job = isinstance(new, PodOwner) and new.runs_on_schedule
             if may_affect_later and not is_cron_job:
                 end.request.add_doubt(
-                    f"what {write.name} does to pods during the later commands is not simulated"
+                    f"what {write.name} does to pods during the later commands is not simulated",
+                    subject=Uncertainty.LATER_COMMANDS.of(write.name),
                 )
             elif earlier_write:
                 deferred[write.name] = replace(write, before=earlier_write.before)

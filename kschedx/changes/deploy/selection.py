@@ -25,7 +25,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import ALL, Kind, find_kind
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject, kind_of_manifest
 
 _SHORT_NAMES: Final = {
@@ -215,5 +215,8 @@ def _not_found_error(kind: Kind, name: str, namespace: str, snapshot: Snapshot) 
             suggestions.append(f"{similar_name} -n {similar_namespace}")
     hint = did_you_mean(suggestions) if items else f"no {kind.plural} were read"
     return RefusedError(
-        f"no {kind.kind} {kind.key(name, namespace)}", hint or None, code="no-such-object"
+        f"no {kind.kind} {kind.key(name, namespace)}",
+        hint or None,
+        code="no-such-object",
+        subject=Objection.NOT_FOUND.of(kind.kind, kind.key(name, namespace)),
     )

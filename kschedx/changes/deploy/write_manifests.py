@@ -22,6 +22,7 @@ from kschedx.changes.deploy.kind_roles import KindRole, is_device_claim, role_in
 from kschedx.changes.deploy.kubectl.last_applied import is_outline
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
+from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import to_whole_units
@@ -34,7 +35,7 @@ from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
@@ -83,18 +84,29 @@ class WriteManifests(ChangingCommand, kw_only=True):
 
     def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
         if self.kubectl_verb is Verb.APPLY and not value_at(named.manifest, "metadata.name"):
-            raise RefusedError(f"{self.name} cannot use generateName", f"use {kubectl('create')}")
+            raise RefusedError(
+                f"{self.name} cannot use generateName",
+                f"use {kubectl('create')}",
+                subject=Objection.GENERATED_NAME.of(),
+            )
         named = self._with_namespace(named, server)
         manifest = dict(named.manifest or {})
         creates = self.kubectl_verb is Verb.CREATE
         if is_outline(manifest) or (not creates and is_partial_copy(manifest)):
             problem = f"the input lacks some fields of {named.object_name}"
-            raise UndecidedError(problem, DoubtCode.NOT_READ)
+            raise UndecidedError(
+                problem,
+                DoubtCode.NOT_READ,
+                subject=Uncertainty.PARTIAL_MANIFEST.of(named.object_name),
+            )
         named = replace(named, manifest=server.corrected(named.object_name, named.manifest))
         # For a kind that snapshots hold, the server itself refuses to create an object twice.
         creates_twice = creates and server.is_known_to_exist(*named.object_name.parts)
         if creates_twice and named.type is None:
-            raise RefusedError(f"{named.object_name} exists already")
+            raise RefusedError(
+                f"{named.object_name} exists already",
+                subject=Objection.EXISTS.of(named.object_name),
+            )
 
         if PARTIAL_ANNOTATION in (value_at(named.manifest, "metadata.annotations") or ()):
             # An incomplete manifest can be neither validated nor compared.
@@ -104,16 +116,23 @@ class WriteManifests(ChangingCommand, kw_only=True):
             write = request.require_accepted(self._write(named, server))
 
         role = self._note_and_get_role(named, server)
-        for message in self._possible_refusals(write, server):
-            request.add_doubt(message, DoubtCode.MAY_BE_REFUSED)
+        for message, subject in self._possible_refusals(write, server):
+            request.add_doubt(message, DoubtCode.MAY_BE_REFUSED, subject=subject)
         treatments = FieldTreatments(write, server.initial, is_device_claim(named.kind))
         request.doubts.extend(treatments.doubts())
         if level := _unchecked_security_level(named, write, server):
             problem = f"the input does not show whether {write.name} passes Pod Security ({level})"
-            request.add_doubt(problem, DoubtCode.MAY_BE_REFUSED)
+            request.add_doubt(
+                problem,
+                DoubtCode.MAY_BE_REFUSED,
+                subject=Uncertainty.POD_SECURITY.of(write.name, level),
+            )
         if self._is_server_side_apply and write.name in server.with_set_last_applied:
             # It goes by the managedFields, which kubectl apply set-last-applied leaves as they are.
-            request.add_doubt(f"what a server-side apply removes from {write.name} is not known")
+            request.add_doubt(
+                f"what a server-side apply removes from {write.name} is not known",
+                subject=Uncertainty.REMOVED_FIELDS.of(write.name),
+            )
         if may_create_config_objects(write):
             request.may_gain_objects.add(write.name.namespace)
         if role is KindRole.SIMULATED:
@@ -156,21 +175,25 @@ class WriteManifests(ChangingCommand, kw_only=True):
             replaces = self.kubectl_verb is not Verb.APPLY
             request.rewritten[address] = contents_after(write, before, replaces=replaces)
 
-    def _possible_refusals(self, write: Write, server: ScriptServer) -> Iterator[str]:
-        """Yield a clause for each reason why the real server may refuse an accepted write."""
+    def _possible_refusals(
+        self, write: Write, server: ScriptServer
+    ) -> Iterator[tuple[str, DoubtSubject]]:
+        """Yield a clause and a subject for each reason why the real server may refuse the write."""
         method = self.method
         tool = method.tool or KUBECTL
         stops_at_conflicts = self._is_server_side_apply and not method.forces_conflicts
         # `server.edited` has the objects that earlier commands, such as `kubectl patch`, changed.
         if stops_at_conflicts and tool is not KUBECTL and write.name in server.edited:
-            yield f"the script's own change of {write.name} may be a conflict for {tool.name}"
+            clause = f"the script's own change of {write.name} may be a conflict for {tool.name}"
+            yield clause, Uncertainty.CONFLICT.of(write.name)
         # A dry run on the real server cannot see the script's own edits, but it settles the rest.
         if write.dry_run.is_accepted:
             return
         for port in sorted(_node_ports(write.after.document) - _node_ports(write.before.document)):
             # This is only a doubt: the cluster may have another range, which cannot be read.
             if port not in _DEFAULT_NODE_PORTS:
-                yield f"the nodePort {port} of {write.name} is outside the usual range"
+                clause = f"the nodePort {port} of {write.name} is outside the usual range"
+                yield clause, Uncertainty.NODE_PORT.of(write.name, port)
         is_new = self.kubectl_verb is Verb.CREATE or not server.is_known_to_exist(*write.name.parts)
         if write.name.kind in CONFIG_KINDS and is_new:
             yield from _describe_full_quotas(write.name, server.snapshot)
@@ -187,8 +210,10 @@ def _unchecked_security_level(named: RequestedObject, write: Write, server: Scri
     return level.name if level else ""
 
 
-def _describe_full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[str]:
-    """Yield a clause for each ResourceQuota that may refuse a new ConfigMap or Secret.
+def _describe_full_quotas(
+    name: ObjectName, cluster: Snapshot
+) -> Iterator[tuple[str, DoubtSubject]]:
+    """Yield a clause and a subject for each quota that may refuse a new ConfigMap or Secret.
 
     These kinds are not read, so their number is taken from the quota's status, plus those that the
     script has written.
@@ -203,7 +228,8 @@ def _describe_full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[str]:
             used = quota.status.used.get(resource)
             limit = quota.spec.hard[resource]
             if used is None or to_whole_units(used) + written >= to_whole_units(limit):
-                yield f"ResourceQuota {quota.name} may refuse {name}: it allows {limit} {plural}"
+                clause = f"ResourceQuota {quota.name} may refuse {name}: it allows {limit} {plural}"
+                yield clause, Uncertainty.QUOTA.of(name, quota.name, limit)
 
 
 def _node_ports(document: Value | None) -> set[int]:

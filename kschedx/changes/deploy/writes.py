@@ -16,6 +16,7 @@ from kschedx.base.words import noun_and_names
 from kschedx.changes.deploy.device_claims import doubts_about_device_claim
 from kschedx.changes.deploy.reloads import changes_data, reload_note, workloads_reloaded_by
 from kschedx.changes.deploy.request import DeletedOwner, RefusedPodError, Request
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object, ObjectMeta
@@ -200,7 +201,10 @@ class SimulationWriter(Record):
         ]
         if unknown_finalizers:
             finalizers = noun_and_names("finalizer", unknown_finalizers)
-            self.request.add_doubt(f"{name} has the {finalizers}, which may keep it")
+            self.request.add_doubt(
+                f"{name} has the {finalizers}, which may keep it",
+                subject=Uncertainty.FINALIZERS.of(name, *unknown_finalizers),
+            )
         if isinstance(item, PodOwner) and kind is not None:
             owner = DeletedOwner(f"{kind.kind}.{kind.groups[0]}", item.namespace, item.name)
             self._collect_garbage(owner.owns, item.namespace)
@@ -245,7 +249,8 @@ class SimulationWriter(Record):
         if borrowers := users_of_template(item, world.initial.snapshot):
             self.request.add_doubt(
                 f"the rollout of {ObjectName.of(borrowers[0])}, which "
-                "uses this template, is not simulated"
+                "uses this template, is not simulated",
+                subject=Uncertainty.BORROWED_TEMPLATE.of(ObjectName.of(borrowers[0])),
             )
 
         if orphans_dependents(write):
@@ -265,7 +270,8 @@ class SimulationWriter(Record):
             MarkNew((owner,)).perform(self.simulation)
         if old is None and item.runs_to_completion and self._may_adopt_pods(item):
             self.request.add_doubt(
-                f"{owner} may adopt the pods of the old Job, which is not simulated"
+                f"{owner} may adopt the pods of the old Job, which is not simulated",
+                subject=Uncertainty.ADOPTED_PODS.of(owner),
             )
         world.deleted_workloads.discard(owner)
         # If a Deployment's ReplicaSet is edited, its controller may act before the Deployment's
@@ -319,11 +325,13 @@ class SimulationWriter(Record):
         if write.before.typed is None:
             pod = world.admission.admit_pod(pod)
             if refusal := world.admission.refusal(world.views.of(pod), None):
-                problem = f"the API server refuses Pod {pod.key}: {refusal.message}"
-                raise RefusedPodError(write, problem)
+                raise RefusedPodError(write, refusal)
             # A pod with a nodeName bypasses the scheduler. The None says that it has no owner.
             if pod.spec.node_name or not world.create(pod, None):
-                self.request.add_doubt(f"the creation of pod {pod.key} is not simulated")
+                self.request.add_doubt(
+                    f"the creation of pod {pod.key} is not simulated",
+                    subject=Uncertainty.POD_CREATION.of(pod.key),
+                )
         elif live is not None and is_deletion:
             self._delete_pod(live)
         elif live is not None:
@@ -342,7 +350,8 @@ class SimulationWriter(Record):
         owner = world.store.workloads.get(live.owner) if live.owner else None
         if owner and pod.labels != live.pod.labels and not may_match(owner.selector, pod.labels):
             self.request.add_doubt(
-                f"it takes pod {pod.key} from its controller, which is not simulated"
+                f"it takes pod {pod.key} from its controller, which is not simulated",
+                subject=Uncertainty.RELEASED_POD.of(pod.key),
             )
         had_finalizers = live.pod.blocking_finalizers
         live = world.update_pod(live, pod)
@@ -389,7 +398,8 @@ class SimulationWriter(Record):
         if lacks_driver(item, world.snapshot):
             self.request.add_doubt(
                 f"{ObjectName.of(claims[0])} may get no volume, "
-                f"because no node has registered the driver {driver}"
+                f"because no node has registered the driver {driver}",
+                subject=Uncertainty.VOLUME_DRIVER.of(ObjectName.of(claims[0]), driver),
             )
         elif not is_static(item):
             self.request.notes.append(f"assumes that {driver} makes the missing volumes")
@@ -413,7 +423,8 @@ class SimulationWriter(Record):
             # The labels of a volume matter only to a claim that selects volumes by them.
             if not claim.spec.volume_name and (write.changes_spec or claim.spec.selector):
                 self.request.add_doubt(
-                    f"whether {ObjectName.of(claim)} binds to it is not simulated"
+                    f"whether {ObjectName.of(claim)} binds to it is not simulated",
+                    subject=Uncertainty.VOLUME_BINDING.of(ObjectName.of(claim)),
                 )
                 return
 

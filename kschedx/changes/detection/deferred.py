@@ -18,6 +18,7 @@ from kschedx.changes.deploy.target import CHANGED, Target
 from kschedx.changes.detection.manifests import assess_workloads
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, origin_of
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import Job
@@ -85,7 +86,10 @@ def _doubts_about_waits(
     }
     for pod in deleted_pods:
         if pod.key not in replaced:
-            yield Doubt(f"pod {pod.key} may get no new revision, for which the script waits")
+            yield Doubt(
+                f"pod {pod.key} may get no new revision, for which the script waits",
+                subject=Uncertainty.NEW_REVISION.of(pod.key),
+            )
 
 
 def _undo_writes(writes: Collection[Write], cluster: Snapshot) -> Snapshot:

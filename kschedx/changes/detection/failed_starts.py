@@ -80,6 +80,12 @@ def describe_start_obstacle(name: ObjectName, obstacle: StartObstacle) -> RiskOr
     return origin
 
 
+def obstacle_details(obstacle: StartObstacle) -> tuple[object, ...]:
+    """Return the values that tell a doubt about this obstacle from one about another."""
+    place = obstacle.container, obstacle.path
+    return *place, obstacle.need, obstacle.requirement, obstacle.value, obstacle.is_unread
+
+
 def _finding_subject(obstacle: StartObstacle) -> str:
     """Return the text that tells this obstacle from the others of its workload."""
     if obstacle.path[:1] == ("resources",):

@@ -8,15 +8,16 @@ passes in the cluster before the change.
 A `World` is the state of the simulated cluster, and a `LivePod` is a pod in it.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_few_names
 from kschedx.base.work import stop_if_out_of_work
-from kschedx.changes.detection.failed_starts import doubt_code
+from kschedx.changes.detection.failed_starts import doubt_code, obstacle_details
 from kschedx.changes.detection.next_pod import NextPod, ScaleUps
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object, ObjectMeta
@@ -184,18 +185,25 @@ class NextRestarts(Record, dict=True):
 
     def doubts(self) -> Iterator[Doubt]:
         """Yield the restarts that could not be checked, as one doubt for each reason."""
-        # Each value is an ordered set.
-        workloads_by_reason: dict[tuple[str, DoubtCode], dict[ObjectName, None]] = {}
+        # Each workload comes with what its pod may lack, if that is the reason.
+        workloads_by_reason: dict[tuple[str, DoubtCode], dict[ObjectName, Hashable]] = {}
         for owner, restart in self._restarts:
             # `starts.doubts` has the workloads whose start the simulation itself already doubts.
             is_reported = owner in self.failing or owner in self.world.starts.doubts
             if not is_reported and (why := self._why_unknown(owner, restart)):
                 code = doubt_code(restart.lack) if restart.lack else DoubtCode.NOT_READ
-                workloads_by_reason.setdefault((why, code), {})[ObjectName(*owner)] = None
+                lack = obstacle_details(restart.lack) if restart.lack else None
+                workloads_by_reason.setdefault((why, code), {})[ObjectName(*owner)] = lack
         for (why, code), workloads in workloads_by_reason.items():
             names = join_few_names(list(map(str, workloads)))
             message = f"{names} may be unable to start a new pod: {why}"
-            yield Doubt(message, is_about_outcome=False, code=code, objects=tuple(workloads))
+            yield Doubt(
+                message,
+                is_about_outcome=False,
+                code=code,
+                objects=tuple(workloads),
+                subject=Uncertainty.NEXT_RESTART.of(*workloads.values()),
+            )
 
     def _why_unknown(self, owner: Owner, restart: Restart) -> str:
         """Return why it is unknown whether the change breaks a restart; empty if it is known."""

@@ -14,6 +14,7 @@ from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, changes_on
 from kschedx.changes.detection.kept_jobs import is_job_kept, jobs_in
 from kschedx.changes.detection.next_pod import NextPod, ScaleUps
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object
@@ -213,7 +214,13 @@ class NextRuns(Record, dict=True):
                     f"{refusal.clause}"
                 )
                 code = DoubtCode.MAY_BE_REFUSED
-                yield Doubt(message, is_about_outcome=False, code=code, objects=(name,))
+                yield Doubt(
+                    message,
+                    is_about_outcome=False,
+                    code=code,
+                    objects=(name,),
+                    subject=Uncertainty.NEXT_JOB.of(refusal.code, refusal.about),
+                )
 
     def _run_before_change(self, run: NextRun) -> NextRun | None:
         """Return the same run without the change; None if there would have been no run."""

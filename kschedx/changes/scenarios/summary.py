@@ -12,6 +12,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.missing_input import how_to_save_rows, missing_input_rows
 from kschedx.changes.scenarios.pods import name_pods
+from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.replay.simulate.events import SimulationEvent
@@ -40,6 +41,8 @@ class Summary(Record):
     """
     shared_cause: str = ""
     """`cause` without the names of a pod and its node, so that workloads can share it, or empty."""
+    unknown: DoubtSubject | None = None
+    """What is not known, if the summary explains why a change is not checked; else None."""
 
     @property
     def reason(self) -> str:
@@ -49,7 +52,8 @@ class Summary(Record):
     @property
     def as_doubt(self) -> Doubt:
         """The summary as a reason why the change is not checked."""
-        return Doubt(self.reason, rows=self.rows)
+        assert self.unknown is not None
+        return Doubt(self.reason, self.unknown, rows=self.rows)
 
     def with_rows(self, *rows: Row) -> Self:
         return replace(self, rows=(*self.rows, *rows))
@@ -58,6 +62,7 @@ class Summary(Record):
 ENDLESS_SUMMARY: Final = Summary(
     "the simulation never comes to an end",
     (Row(Label.WHY, "the same events repeat, such as pods that are created and evicted"),),
+    unknown=Uncertainty.ENDLESS_SIMULATION.of(),
 )
 """The summary of a simulation that never settles."""
 
@@ -72,9 +77,20 @@ def undecided_summary(world: World, namespace: str = "") -> Summary:
     name = key if live is None else name_pods([live], world, namespace)
     if live is not None and (answer := world.unknown_scale_ups.get(key)):
         cause = f"it depends on whether {answer.autoscaler} adds a node"
-        return Summary(cause, (Row(Label.WHY, f"{name} fits none of the existing nodes"),))
+        return Summary(
+            cause,
+            (Row(Label.WHY, f"{name} fits none of the existing nodes"),),
+            unknown=Uncertainty.SCALE_UP.of(answer.autoscaler),
+        )
+    # The name of a new pod may differ from one simulation to the next.
+    undecided = (live and world.store.workload_of(live)) or key
     symptom = f"the simulation cannot decide about {name}"
-    return Summary(why, missing_input_rows(world, key), symptom=symptom)
+    return Summary(
+        why,
+        missing_input_rows(world, key),
+        symptom=symptom,
+        unknown=Uncertainty.UNDECIDED_PODS.of(undecided),
+    )
 
 
 def assumption_row(clause: str) -> Row:
@@ -119,7 +135,12 @@ def unread_budgets_doubt(world: World) -> Doubt:
     if PodDisruptionBudget.kind_name in as_read.unread:
         message = "no PodDisruptionBudgets were read, as they could not be listed"
     rows = how_to_save_rows(as_read, PodDisruptionBudget.kind_name)
-    return Doubt(message, rows=rows, code=DoubtCode.NOT_READ)
+    return Doubt(
+        message,
+        rows=rows,
+        code=DoubtCode.NOT_READ,
+        subject=Uncertainty.UNREAD_KIND.of(PodDisruptionBudget.kind_name),
+    )
 
 
 OTHER_ORDER_ROW: Final = Row(

@@ -15,7 +15,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final, Self
 
-from kschedx.base.published import published
+from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import (
     as_sentence,
@@ -25,7 +25,7 @@ from kschedx.base.words import (
     join_all,
 )
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
-from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskKey, Verdict
+from kschedx.changes.verdicts.risk import Doubt, DoubtKey, Issue, Risk, RiskCode, RiskKey, Verdict
 from kschedx.changes.verdicts.same_risk import (
     grouped_risks,
     is_same_risk,
@@ -63,6 +63,8 @@ class Assessment(Record):
     """What is not known, and could hide a risk."""
     assumptions: tuple[Assumption, ...] = ()
     """What no simulation can show, such as that a new image works."""
+    unlisted_doubts: Hidden[tuple[Doubt, ...]] = ()
+    """Further doubts, which the answer leaves out because they read like one of `doubts`."""
 
     @classmethod
     def of(cls, risks: Iterable[Risk], doubts: Iterable[Doubt] = ()) -> Self:
@@ -70,11 +72,15 @@ class Assessment(Record):
         by_key: dict[RiskKey, Risk] = {}
         for risk in sorted(risks, key=lambda risk: risk.order):
             by_key.setdefault(risk.key, risk)
+        distinct_doubts: dict[DoubtKey, Doubt] = {}
         by_message: dict[str, Doubt] = {}
         # Doubts on whether the change completes come before those on whether it is safe.
         for doubt in sorted(doubts, key=lambda doubt: not doubt.is_about_outcome):
+            distinct_doubts.setdefault(doubt.key, doubt)
             by_message.setdefault(doubt.message, doubt)
-        return cls(tuple(by_key.values()), tuple(by_message.values()))
+        listed_keys = {doubt.key for doubt in by_message.values()}
+        unlisted = tuple(doubt for key, doubt in distinct_doubts.items() if key not in listed_keys)
+        return cls(tuple(by_key.values()), tuple(by_message.values()), unlisted_doubts=unlisted)
 
     @classmethod
     def of_issues(cls, issues: Collection[Issue]) -> Self:
@@ -86,7 +92,7 @@ class Assessment(Record):
     @classmethod
     def across(cls, parts: Sequence[Self]) -> Self:
         """Combine the assessments of several changes."""
-        combined = cls.of_issues([issue for part in parts for issue in part.issues])
+        combined = cls.of_issues([issue for part in parts for issue in part.all_issues])
         assumptions = dict.fromkeys(assumption for part in parts for assumption in part.assumptions)
         return replace(combined, assumptions=tuple(assumptions))
 
@@ -99,7 +105,17 @@ class Assessment(Record):
 
     @property
     def issues(self) -> tuple[Issue, ...]:
+        """The risks and doubts that the answer lists."""
         return *self.risks, *self.doubts
+
+    @property
+    def all_doubts(self) -> tuple[Doubt, ...]:
+        return *self.doubts, *self.unlisted_doubts
+
+    @property
+    def all_issues(self) -> tuple[Issue, ...]:
+        """The risks and doubts by which two assessments are compared, whatever their words."""
+        return *self.risks, *self.all_doubts
 
     @property
     def reason(self) -> str:

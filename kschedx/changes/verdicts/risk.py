@@ -6,11 +6,13 @@ the object written by the change that causes it, at which `kschedx check` points
 `Hidden` are left out of JSON reports, and a `@published` method appears there as a field.
 """
 
+from collections.abc import Hashable
 from enum import Enum, StrEnum, auto
 from typing import Any, Final, NamedTuple, Self
 
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
+from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
@@ -381,10 +383,25 @@ class Risk(Record):
         )
 
 
+class DoubtKey(NamedTuple):
+    """The identity of a doubt, which does not depend on its words.
+
+    A doubt is new with a fix if the change alone has no doubt with its key. The line is no part of
+    it, because the same thing is unknown in whichever line it comes up.
+    """
+
+    code: DoubtCode
+    topic: RiskTopic
+    objects: tuple[ObjectName, ...]
+    subject: DoubtSubject
+
+
 class Doubt(Record):
     """Something that was not read or is not simulated, and that could hide a risk."""
 
     message: str
+    subject: Hidden[DoubtSubject]
+    """What tells the doubt from others with its code and objects."""
     is_about_outcome: Hidden[bool] = True
     """True if it is unknown whether the change completes; False if only its safety is unknown."""
     rows: Hidden[tuple[Row, ...]] = ()
@@ -405,9 +422,15 @@ class Doubt(Record):
         code: DoubtCode = DoubtCode.NOT_SIMULATED,
         *,
         is_about_outcome: bool = True,
+        details: Hashable = None,
     ) -> Self:
-        """Return a doubt that is about the origin's object, and has the origin's text."""
-        return cls("", is_about_outcome, code=code, objects=(origin.object,)).with_origin(origin)
+        """Return a doubt that is about the origin's object, and has the origin's text.
+
+        `details` are the values in which two doubts with the same `origin.about` can differ.
+        """
+        subject = Uncertainty.WRITTEN_OBJECT.of(origin.about, details)
+        doubt = cls("", subject, is_about_outcome, code=code, objects=(origin.object,))
+        return doubt.with_origin(origin)
 
     def with_origin(self, origin: RiskOrigin) -> Self:
         """Return the doubt with this origin, and with the origin's text and rows."""
@@ -415,9 +438,8 @@ class Doubt(Record):
         return replace(self, message=message, rows=origin.rows, origin=origin)
 
     @property
-    def key(self) -> tuple[DoubtCode, str]:
-        """The identity of the doubt. Only its message says what exactly is not known."""
-        return self.code, self.message
+    def key(self) -> DoubtKey:
+        return DoubtKey(self.code, self.topic, self.objects, self.subject)
 
 
 Issue = Risk | Doubt

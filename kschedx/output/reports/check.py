@@ -21,6 +21,7 @@ from kschedx.changes.deploy.manifests.plan import describe_deletions
 from kschedx.changes.detection.new_pods.additions import AssumedAddition
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, RiskCode, RiskTopic, Verdict
 from kschedx.findings.accept import without_accepted
 from kschedx.findings.fail_on import FailOn, Strictness
@@ -523,4 +524,14 @@ def _place_of_invalid_value(finding: Finding) -> tuple[object, ...] | None:
 
 def _doubts_about(names: Iterable[ObjectName]) -> Assessment:
     """Return an assessment that has a "not checked" doubt for each of the objects."""
-    return Assessment.of((), (Doubt(f"{name} is not checked", objects=(name,)) for name in names))
+    return Assessment.of(
+        (),
+        (
+            Doubt(
+                f"{name} is not checked",
+                objects=(name,),
+                subject=Uncertainty.UNCHECKED_OBJECTS.of(name),
+            )
+            for name in names
+        ),
+    )

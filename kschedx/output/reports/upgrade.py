@@ -26,6 +26,7 @@ from kschedx.changes.scenarios.rollout.report import (
     TimelineEntry,
 )
 from kschedx.changes.verdicts.assessment import Assessment, describe_verdict_counts
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.report import Report
@@ -368,4 +369,6 @@ def doubts_on_unchecked_objects(objects: Sequence[ObjectName], why: str = "") ->
     message = f"{names} {inflect(len(objects), 'is', 'are')} not checked"
     if why:
         message += f": {why}"
-    return (Doubt(message, is_about_outcome=False),)
+    return (
+        Doubt(message, is_about_outcome=False, subject=Uncertainty.UNCHECKED_OBJECTS.of(*objects)),
+    )

@@ -51,7 +51,7 @@ from kschedx.replay.apiserver.dry_runs.questions import (
     with_dry_run_answer,
     with_real_pod,
 )
-from kschedx.replay.apiserver.errors import NoNamespaceError, RefusedError
+from kschedx.replay.apiserver.errors import NoNamespaceError, Objection, RefusedError
 from kschedx.replay.apiserver.merging.controller_state import with_state_of_stored
 from kschedx.replay.apiserver.merging.cron_jobs import with_marked_template
 from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
@@ -147,7 +147,9 @@ class Server:
         # If the input has no Namespace objects at all, it is not known which ones exist.
         if name.namespace and self.initial.all(Namespace) and name.namespace not in namespaces:
             raise NoNamespaceError(
-                f"no Namespace {name.namespace} for {name}", code="no-such-object"
+                f"no Namespace {name.namespace} for {name}",
+                code="no-such-object",
+                subject=Objection.NO_NAMESPACE.of(name),
             )
 
     def send(
@@ -158,7 +160,10 @@ class Server:
         Raises RefusedError if the verb is CREATE and the object exists.
         """
         if method.verb is Verb.CREATE and self._find(named).document:
-            raise RefusedError(f"{named.object_name} exists already")
+            raise RefusedError(
+                f"{named.object_name} exists already",
+                subject=Objection.EXISTS.of(named.object_name),
+            )
         old = self.stored(named)
         try:
             validation, manifest = self._check_manifest(named, method)
@@ -232,7 +237,9 @@ class Server:
         name = named.object_name
         is_system = isinstance(old, PriorityClass) and old.name in SYSTEM_PRIORITIES
         if is_system or (isinstance(old, Namespace) and old.name in PROTECTED_NAMESPACES):
-            raise RefusedError(f"the API server does not delete {name}")
+            raise RefusedError(
+                f"the API server does not delete {name}", subject=Objection.PROTECTED.of(name)
+            )
         if orphans and isinstance(old, Rollable):
             self._orphaned[name] = known
         else:

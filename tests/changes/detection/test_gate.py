@@ -6,6 +6,7 @@ import shlex
 import pytest
 
 from kschedx.base.record import replace
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.findings.accept import accept_values_for
 from kschedx.model.cluster.wording.references import ObjectName
@@ -116,7 +117,7 @@ def test_a_mistake_that_fix_1_corrects_gets_no_hint():
 
 
 def test_the_hint_names_no_object_of_a_code_that_it_accepts_as_a_whole():
-    whole = Doubt("any", code=DoubtCode.REFERENCE)
+    whole = Doubt("any", Uncertainty.UNREAD_KIND.of("Secret"), code=DoubtCode.REFERENCE)
     named = replace(whole, objects=(ObjectName("Deployment", "app", "web"),))
 
     assert accept_values_for([named]) == ["reference=Deployment/app/web"]

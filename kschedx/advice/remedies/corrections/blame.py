@@ -246,8 +246,8 @@ def is_issue_gone(issue: Issue, before: Assessment, after: Assessment) -> bool:
 
     It does not count if the corrected change is refused instead, or can no longer be simulated.
     """
-    earlier_keys = {earlier.key for earlier in before.issues}
-    for other in after.issues:
+    earlier_keys = {earlier.key for earlier in before.all_issues}
+    for other in after.all_issues:
         is_new = other.key not in earlier_keys
         if is_new and other.code in (DoubtCode.NOT_SIMULATED, RiskCode.REFUSED):
             return False

@@ -278,7 +278,7 @@ def with_result_rows(fix: Fix, issue: Issue, before: ChangeResult, after: Change
 
 def _rows_on_other_issues(before: Assessment, after: Assessment) -> Iterator[Row]:
     """Yield rows on the risks and doubts that a fix adds, and the risks that it does not remove."""
-    earlier_keys = {issue.key for issue in before.issues}
+    earlier_keys = {issue.key for issue in before.all_issues}
     remaining = [risk for risk in after.risks if risk.key in earlier_keys]
     yield from harm_rows(added_risks(before, after))
 
@@ -291,8 +291,8 @@ def _rows_on_other_issues(before: Assessment, after: Assessment) -> Iterator[Row
     minor = [*held, *implied]
     yield from _remaining_risk_rows([risk for risk in remaining if risk not in minor])
     yield from (row.as_detail() for row in _remaining_risk_rows(minor))
-    new_doubts = [doubt.message for doubt in after.doubts if doubt.key not in earlier_keys]
-    yield from _limited_rows(Label.UNSURE, new_doubts)
+    new_doubts = (doubt.message for doubt in after.all_doubts if doubt.key not in earlier_keys)
+    yield from _limited_rows(Label.UNSURE, list(dict.fromkeys(new_doubts)))
 
 
 def _remaining_risk_rows(risks: Sequence[Risk]) -> Iterator[Row]:

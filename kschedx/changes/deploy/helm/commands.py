@@ -53,6 +53,7 @@ from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection, objects_in_document
 from kschedx.changes.deploy.write_manifests import WriteManifests
+from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.input.files.hooks import BEFORE_CREATION
 from kschedx.input.repository.problems import NotRenderedError, OutOfReachError
@@ -69,7 +70,7 @@ from kschedx.model.snapshot.admission.field_owners import fields_by_manager
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.objects.named import RequestedObject
@@ -106,14 +107,25 @@ class HelmCommand(ChangingCommand, kw_only=True):
             yield action.report()
             for flag in ONLY_IN_HELM_4:
                 if flag in self.call.flags and self.renderer.workstation.has_helm_3:
-                    raise RefusedError(f"the installed Helm 3 has no flag --{flag}")
+                    raise RefusedError(
+                        f"the installed Helm 3 has no flag --{flag}",
+                        subject=Objection.UNKNOWN_FLAG.of(flag),
+                    )
             yield from getattr(action, self.verb)()
         except RefusedError as error:
             yield action.report(refusals=[error])
         except UndecidedError as error:
             yield action.report(doubts=[error.doubt])
         except OutOfReachError as error:
-            yield action.report(doubts=[Doubt(str(error), code=DoubtCode.NOT_READ)])
+            yield action.report(
+                doubts=[
+                    Doubt(
+                        str(error),
+                        code=DoubtCode.NOT_READ,
+                        subject=Uncertainty.UNREACHABLE_CHART.of(action.release),
+                    )
+                ]
+            )
         except NotRenderedError as error:
             raise with_line_number(UnreadableError(str(error)), self.line) from None
 
@@ -142,7 +154,11 @@ class _Action(Record, dict=True):
             call.verb == "upgrade" or call.is_set("replace")
         )
         if history.revisions and not can_reuse_name:
-            raise RefusedError(f"{self.release} exists already", "use helm upgrade --install")
+            raise RefusedError(
+                f"{self.release} exists already",
+                "use helm upgrade --install",
+                subject=Objection.EXISTS.of(self.release),
+            )
         new = yield from self._render(base=None)
         yield from self._ensure_namespace()
         succeeds = yield from self._deploy("install", new, base=None)
@@ -161,6 +177,7 @@ class _Action(Record, dict=True):
             raise RefusedError(
                 f"another operation on {self.release} is in progress",
                 "wait for it, or end it with helm rollback",
+                subject=Objection.BUSY_RELEASE.of(self.release),
             )
         last_good = history.last_successful
         base = last_good or history.newest
@@ -169,7 +186,10 @@ class _Action(Record, dict=True):
         if succeeds or not self._undoes_failure or last_good is None:
             return succeeds
         if last_good.content is None:
-            doubt = _snapshot_doubt("only the live cluster shows what Helm then rolls back to")
+            doubt = _snapshot_doubt(
+                "only the live cluster shows what Helm then rolls back to",
+                subject=Uncertainty.HELM_ROLLBACK.of(),
+            )
             yield self.report(doubts=[doubt])
         elif (yield from self._deploy("rollback", last_good, new)):
             yield self.report(notes=["Helm then rolls the release back"])
@@ -190,9 +210,14 @@ class _Action(Record, dict=True):
             raise UndecidedError(
                 f"only the live cluster shows the earlier revisions of {self.release}",
                 DoubtCode.NOT_READ,
+                subject=Uncertainty.RELEASE_HISTORY.of(self.release),
             )
         if target is None:
-            raise RefusedError(f"{self.release} has no revision {number}", "see helm history")
+            raise RefusedError(
+                f"{self.release} has no revision {number}",
+                "see helm history",
+                subject=Objection.NO_REVISION.of(self.release, number),
+            )
         return (yield from self._deploy("rollback", target, history.newest))
 
     def uninstall(self) -> Parts:
@@ -253,9 +278,15 @@ class _Action(Record, dict=True):
     def _not_installed_error(self, hint: str) -> Exception:
         """Return the error for a missing release. A snapshot cannot prove that it is missing."""
         if self._history.is_complete:
-            return RefusedError(f"{self.release} is not installed", hint)
+            return RefusedError(
+                f"{self.release} is not installed",
+                hint,
+                subject=Objection.NOT_FOUND.of(self.release),
+            )
         return UndecidedError(
-            f"no object in the input belongs to {self.release}", DoubtCode.NOT_READ
+            f"no object in the input belongs to {self.release}",
+            DoubtCode.NOT_READ,
+            subject=Uncertainty.RELEASE.of(self.release),
         )
 
     @property
@@ -281,13 +312,18 @@ class _Action(Record, dict=True):
             new = renderer.revision(self.release, number, base, server.release)
         except UnknownKindError as error:
             if server.written:  # an earlier command may have installed the kind's definition
-                raise UndecidedError(f"{error.message}, unless the script adds it") from None
+                raise UndecidedError(
+                    f"{error.message}, unless the script adds it",
+                    subject=Uncertainty.SERVED_KIND.of(*error.subject.details),
+                ) from None
             raise
         if not self.command.call.is_set("take-ownership"):
             require_creatable(new, base, server, renderer.workstation)
-        doubts = [_snapshot_doubt(message) for message in new.doubts]
+        doubts = [_snapshot_doubt(clause, subject) for clause, subject in new.doubts]
         if not self._history.is_complete:
-            doubts.append(_snapshot_doubt(_UNSEEN_REFUSALS_DOUBT))
+            doubts.append(
+                _snapshot_doubt(_UNSEEN_REFUSALS_DOUBT, subject=Uncertainty.HELM_REFUSALS.of())
+            )
         notes = [_DROPPED_VALUES_NOTE] if renderer.forgets_values(base) else []
         yield self.report(doubts=doubts, notes=notes)
         return replace(new, server_side=self._is_server_side(base))
@@ -310,7 +346,11 @@ class _Action(Record, dict=True):
         if not namespaces or name in namespaces:
             return
         if not self.command.call.is_set("create-namespace"):
-            raise RefusedError(f"no Namespace {name}", "add --create-namespace")
+            raise RefusedError(
+                f"no Namespace {name}",
+                "add --create-namespace",
+                subject=Objection.NO_NAMESPACE.of(name),
+            )
         manifest = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
         yield WriteManifests(
             **self._part_fields(*objects_in_document(manifest)), method=_CLIENT_SIDE_METHOD
@@ -370,6 +410,7 @@ class _Action(Record, dict=True):
             raise RefusedError(
                 "Helm cannot replace objects that it applies server-side",
                 "use --force-conflicts instead, or add --server-side=false",
+                subject=Objection.FORCED_REPLACEMENT.of(),
             )
         if base and server_side:
             # The live objects show who owns each field, and so which conflicts there are.
@@ -448,7 +489,7 @@ class _Action(Record, dict=True):
                 kept.append(name)
             if is_kept is None:
                 message = f"Helm keeps {name} only if its chart has the annotation that says so"
-                doubts.append(_snapshot_doubt(message))
+                doubts.append(_snapshot_doubt(message, subject=Uncertainty.KEPT_BY_HELM.of(name)))
         if kept:
             note = f"Helm keeps {join_few_names(list(map(str, kept)))}"
             yield self.report(notes=[note], doubts=doubts)
@@ -532,9 +573,9 @@ class _Action(Record, dict=True):
         return True
 
 
-def _snapshot_doubt(message: str) -> Doubt:
+def _snapshot_doubt(message: str, subject: DoubtSubject) -> Doubt:
     """Return a doubt about something that only the live cluster would show."""
-    return Doubt(message, is_about_outcome=False, code=DoubtCode.HELM_SNAPSHOT)
+    return Doubt(message, subject, is_about_outcome=False, code=DoubtCode.HELM_SNAPSHOT)
 
 
 def _is_kept_by_policy(

@@ -19,12 +19,13 @@ from kschedx.changes.deploy.helm.revisions import (
     stored_object,
 )
 from kschedx.changes.deploy.script_server import ScriptServer
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.input.repository.masking import safe_message
 from kschedx.input.repository.workstation import Workstation
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME, RELEASE_NAMESPACE
 from kschedx.model.snapshot.other_objects import is_custom
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import RequestedObject
 
 UNKNOWN_KIND_PATTERN: Final = lazy_compile(r'no matches for kind "(\w+)" in version "([\w./-]+)"')
@@ -47,7 +48,11 @@ class UnknownKindError(RefusedError):
 
     def __init__(self, kind: str, version: str) -> None:
         hint = "install its CustomResourceDefinition first" if is_custom(version) else None
-        super().__init__(f"the cluster does not serve {kind} in {version}", hint)
+        super().__init__(
+            f"the cluster does not serve {kind} in {version}",
+            hint,
+            subject=Objection.NOT_SERVED.of(kind, version),
+        )
 
 
 def require_creatable(
@@ -73,15 +78,18 @@ def require_creatable(
     stubs = list(_stubs_for_dry_run(added, server, installs_crds=new.has_crds and base is None))
     if not stubs or workstation.cluster_options is None:  # None means that no cluster is live
         return
-    objection = workstation.dry_run_error(release.namespace, release.name, stubs)
-    if match := _FOREIGN_OBJECT.search(objection):
+    helm_output = workstation.dry_run_error(release.namespace, release.name, stubs)
+    if match := _FOREIGN_OBJECT.search(helm_output):
         kind, object_name, namespace = match.groups()
-        annotations = dict(_WRONG_OWNER_MARK.findall(objection))
+        annotations = dict(_WRONG_OWNER_MARK.findall(helm_output))
         raise _foreign_object_error(ObjectName(kind, namespace, object_name), release, annotations)
-    if match := UNKNOWN_KIND_PATTERN.search(objection):
+    if match := UNKNOWN_KIND_PATTERN.search(helm_output):
         raise UnknownKindError(match[1], match[2])
-    if objection:
-        raise UndecidedError(safe_message("helm template", objection, ()))
+    if helm_output:
+        raise UndecidedError(
+            safe_message("helm template", helm_output, ()),
+            subject=Uncertainty.FAILED_RENDERING.of(release, helm_output),
+        )
 
 
 def _stubs_for_dry_run(
@@ -114,7 +122,15 @@ def _foreign_object_error(
     message = f"{name} exists, and is no part of {release}"
     hint = "give it another name in the values"
     if owner == release:  # no other release has the object, so none would lose it
-        return RefusedError(message, f"{hint}, or add --take-ownership to adopt it")
+        return RefusedError(
+            message,
+            f"{hint}, or add --take-ownership to adopt it",
+            subject=Objection.FOREIGN_OBJECT.of(name, release, owner),
+        )
     if owner.name == release.name:  # the user has probably meant the release in that namespace
         hint = f"to change that release, use -n {owner.namespace}"
-    return RefusedError(f"{message}, but of {owner}", hint)
+    return RefusedError(
+        f"{message}, but of {owner}",
+        hint,
+        subject=Objection.FOREIGN_OBJECT.of(name, release, owner),
+    )

@@ -35,6 +35,7 @@ from kschedx.changes.deploy.helm.values import (
     values_as_parsed_by_helm,
 )
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.input.files.unrendered import CHART
 from kschedx.input.repository.builds import Name, as_json, first_mapping
@@ -48,7 +49,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Source
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 
 _REVISION: Final = lazy_compile(rb"(?<![\w)])(\$\w*)?(\.\w+)*\.Release\.Revision\b")
 """Matches the revision number in a template, as in `.Release.Revision` or `$.Release.Revision`."""
@@ -275,16 +276,24 @@ class ChartRenderer(Record, dict=True):
                 # An install may define the kind itself, so render without asking the cluster.
                 offline = replace(build, cluster_options=())
                 return self._run_helm_template(offline, release, base, given, looks_up=looks_up)
+            helm_output = str(error.__cause__)  # only Helm's own words say what has failed
             if lookup_is_blind:
                 why = f"{_NEEDS_CLUSTER}, and without them {error}"
-                raise UndecidedError(why, DoubtCode.NOT_READ) from None
+                raise UndecidedError(
+                    why,
+                    DoubtCode.NOT_READ,
+                    subject=Uncertainty.FAILED_RENDERING.of(release, helm_output),
+                ) from None
             if looks_up and isinstance(base, RenderedRevision):  # `base` exists only in the script
                 raise UndecidedError(
-                    f"the chart cannot look up what the script has written, and {error}"
+                    f"the chart cannot look up what the script has written, and {error}",
+                    subject=Uncertainty.FAILED_RENDERING.of(release, helm_output),
                 ) from None
             _, has_failed, why = str(error).partition("helm failed")
             problem = f"the chart cannot be rendered{why}" if has_failed else str(error)
-            raise RefusedError(problem) from None
+            raise RefusedError(
+                problem, subject=Objection.FAILED_RENDERING.of(helm_output)
+            ) from None
         return RenderedRevision(
             release,
             RevisionContent(release, [item.value for item in items]),
@@ -294,7 +303,7 @@ class ChartRenderer(Record, dict=True):
                     values_as_parsed_by_helm, build, self.workstation.downloads, with_chart=True
                 )
             ),
-            doubts=(_NEEDS_CLUSTER,) if lookup_is_blind else (),
+            doubts=((_NEEDS_CLUSTER, Uncertainty.CHART_LOOKUP.of()),) if lookup_is_blind else (),
             has_crds=any(map(_MAY_HOLD_CRDS.search, build.chart.files)),
         )
 

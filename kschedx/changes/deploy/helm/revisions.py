@@ -13,6 +13,7 @@ from typing import Any, Final
 from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.selection import objects_in_document
+from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.input.files.hooks import HookRules
 from kschedx.input.repository.builds import items_in, mapping_or_empty
@@ -139,6 +140,7 @@ class ReleaseRevision(Record, dict=True):
         raise UndecidedError(
             f"Helm reuses the values of {self.release}, which only the live cluster shows",
             DoubtCode.NOT_READ,
+            subject=Uncertainty.RELEASE_VALUES.of(self.release),
         )
 
 
@@ -194,8 +196,8 @@ class RenderedRevision(ReleaseRevision, dict=True):
     """A function that returns the user's values. It starts helm, and few scripts need it."""
     read_all_values: Callable[[], dict[str, Any]]
     """A function that returns the user's values on top of the chart's defaults. It starts helm."""
-    doubts: tuple[str, ...] = ()
-    """Clauses on why the real command may render something else."""
+    doubts: tuple[tuple[str, DoubtSubject], ...] = ()
+    """Clauses on why the real command may render something else, each with its subject."""
     has_crds: bool = False
     """Whether the chart may have a `crds` folder, which Helm installs before all else."""
     server_side: bool | None = None

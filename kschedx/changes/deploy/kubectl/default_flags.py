@@ -19,6 +19,7 @@ from kschedx.changes.deploy.kubectl.flags import (
     verb_of,
 )
 from kschedx.changes.deploy.shell.programs import kubectl_arguments, program_of
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 
 ReadDefaults = Callable[[], Mapping[str, Mapping[str, str]]]
@@ -74,7 +75,15 @@ def default_flags(words: Sequence[str], read_defaults: ReadDefaults) -> DefaultF
     return DefaultFlags(
         arguments=added,
         notes=(note,) if flags_to_note else (),
-        doubts=(Doubt(doubt, code=DoubtCode.NOT_SIMULATED),) if unreadable else (),
+        doubts=(
+            Doubt(
+                doubt,
+                code=DoubtCode.NOT_SIMULATED,
+                subject=Uncertainty.DEFAULT_FLAGS.of(call.name, *unreadable),
+            ),
+        )
+        if unreadable
+        else (),
     )
 
 

@@ -17,6 +17,7 @@ from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.write_manifests import WriteManifests
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
@@ -24,7 +25,7 @@ from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.method import Verb
 from kschedx.replay.apiserver.objects.documents import pod_spec_in
 from kschedx.replay.apiserver.objects.named import RequestedObject, kind_of_manifest
@@ -56,7 +57,11 @@ class CreateFrom(WriteManifests, kw_only=True):
     def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
         # `named.type` is None for a kind that snapshots do not hold.
         if not (isinstance(named.kind, Kind) and named.type):
-            raise UndecidedError(f"no {named.kind.name} was read", DoubtCode.NOT_READ)
+            raise UndecidedError(
+                f"no {named.kind.name} was read",
+                DoubtCode.NOT_READ,
+                subject=Uncertainty.UNREAD_KIND.of(named.kind.name),
+            )
         for item in self._find(named, named.kind, server):
             manifest = self.derive(item, server)
             kind = kind_of_manifest(manifest["apiVersion"], manifest["kind"])
@@ -91,7 +96,10 @@ def parse_autoscale(call: KubectlCall) -> Derive:
 
     def derive(item: Object, server: ScriptServer) -> Value:
         if not isinstance(item, Scalable):
-            raise RefusedError(f"{ObjectName.of(item)} cannot be scaled")
+            raise RefusedError(
+                f"{ObjectName.of(item)} cannot be scaled",
+                subject=Objection.WRONG_KIND.of(ObjectName.of(item)),
+            )
         kind = BY_TYPE[type(item)]
         target = {"apiVersion": kind.api_version, "kind": kind.kind, "name": item.name}
         spec = {
@@ -112,19 +120,29 @@ def parse_expose(call: KubectlCall) -> Derive:
         document = server.document(item)
         name = ObjectName.of(item)
         if name.kind not in _SELECTOR_PATH_BY_KIND:
-            raise RefusedError(f"{name} cannot be exposed")
+            raise RefusedError(f"{name} cannot be exposed", subject=Objection.WRONG_KIND.of(name))
         selector = _parse_labels(call.text("selector")) or value_at(
             document, _SELECTOR_PATH_BY_KIND[name.kind]
         )
         if not selector or value_at(document, "spec.selector.matchExpressions"):
-            raise RefusedError(f"{name} has no selector that a Service can use", "add --selector")
+            raise RefusedError(
+                f"{name} has no selector that a Service can use",
+                "add --selector",
+                subject=Objection.NO_SELECTOR.of(name),
+            )
         ports = _service_ports(call, document)
         is_headless = call.text("cluster-ip") == "None"
         if not ports and not is_headless:
             # A snapshot file omits fields that may have ports.
             if server.knowledge_of(item) is not Knowledge.WHOLE:
-                raise UndecidedError(f"the ports of {name} were not read", DoubtCode.NOT_READ)
-            raise RefusedError(f"{name} has no port", "add --port")
+                raise UndecidedError(
+                    f"the ports of {name} were not read",
+                    DoubtCode.NOT_READ,
+                    subject=Uncertainty.UNREAD_FIELD.of(name, "ports"),
+                )
+            raise RefusedError(
+                f"{name} has no port", "add --port", subject=Objection.NO_PORT.of(name)
+            )
         spec = {"selector": selector, "ports": ports, "type": call.text("type", "ClusterIP")}
         spec |= {
             field: call.text(flag)

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.convert import type_has_field
 from kschedx.model.api.label_syntax import is_valid_label, label_key_error
@@ -26,7 +27,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusalSubject, RefusedError
 from kschedx.replay.apiserver.merging.patches import (
     PatchError,
     json_patched,
@@ -57,9 +58,13 @@ def _merge_into(patch: Any, document: Value) -> Any:
     return merge_patched(document, patch)
 
 
-def _refusal(item: Object, predicate: str, hint: str | None = None) -> RefusedError:
+def _refusal(
+    item: Object, predicate: str, hint: str | None = None, *, subject: RefusalSubject
+) -> RefusedError:
     """Return the error for an object. `predicate` is the rest of a sentence about the object."""
-    return RefusedError(f"{ObjectName.of(item)} {predicate}", hint)
+    name = ObjectName.of(item)
+    with_name = subject.objection.of(name, *subject.details)
+    return RefusedError(f"{name} {predicate}", hint, subject=with_name)
 
 
 def _split_objects_and_pairs(call: KubectlCall) -> tuple[Sequence[str], Sequence[str]]:
@@ -99,9 +104,13 @@ def scale(call: KubectlCall) -> ParsedEdit:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if not isinstance(item, Scalable):
-            raise _refusal(item, "cannot be scaled")
+            raise _refusal(item, "cannot be scaled", subject=Objection.WRONG_KIND.of())
         if expected not in (-1, item.replicas):
-            raise _refusal(item, f"has {item.replicas} replicas, and not {expected}")
+            raise _refusal(
+                item,
+                f"has {item.replicas} replicas, and not {expected}",
+                subject=Objection.OTHER_REPLICAS.of(item.replicas, expected),
+            )
         return _merge_into({"spec": {"replicas": replicas}}, document)
 
     return edit, call.arguments
@@ -120,7 +129,12 @@ def label_or_annotate(call: KubectlCall) -> ParsedEdit:
         stored = getattr(item.metadata, field)
         for key, value in values.items():
             if value is not None and stored.get(key, value) != value and not overwrites:
-                raise _refusal(item, f"has a value for {key} already", "add --overwrite")
+                raise _refusal(
+                    item,
+                    f"has a value for {key} already",
+                    "add --overwrite",
+                    subject=Objection.HAS_VALUE.of(key),
+                )
         return _merge_into({"metadata": {field: values}}, document)
 
     return edit, objects
@@ -137,7 +151,7 @@ def cordon(call: KubectlCall) -> ParsedEdit:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if not isinstance(item, Node):
-            raise _refusal(item, "is no node")
+            raise _refusal(item, "is no node", subject=Objection.WRONG_KIND.of())
         return _merge_into({"spec": {"unschedulable": call.verb != "uncordon"}}, document)
 
     return edit, node_arguments(call)
@@ -167,14 +181,23 @@ def taint(call: KubectlCall) -> ParsedEdit:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if not isinstance(item, Node):
-            raise _refusal(item, "is no node")
+            raise _refusal(item, "is no node", subject=Objection.WRONG_KIND.of())
         stored = document["spec"].get("taints", [])
         kept = _without_taints(stored, added)
         if kept != stored and not overwrites:
-            raise _refusal(item, "has a taint with that key and effect already", "add --overwrite")
+            raise _refusal(
+                item,
+                "has a taint with that key and effect already",
+                "add --overwrite",
+                subject=Objection.HAS_TAINT.of(),
+            )
         for removal in removed:
             if not any(_refers_to(removal, existing) for existing in kept):
-                raise _refusal(item, f"has no taint {removal['key']}")
+                raise _refusal(
+                    item,
+                    f"has no taint {removal['key']}",
+                    subject=Objection.NO_TAINT.of(removal["key"]),
+                )
             kept = _without_taints(kept, [removal])
         return _merge_into({"spec": {"taints": [*added, *kept]}}, document)
 
@@ -217,7 +240,12 @@ def patch(call: KubectlCall, body: Any) -> ParsedEdit:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if patch_type == "strategic" and BY_TYPE[type(item)].custom:
-            raise _refusal(item, "takes no strategic patch", "add --type=merge")
+            raise _refusal(
+                item,
+                "takes no strategic patch",
+                "add --type=merge",
+                subject=Objection.PATCH_TYPE.of(),
+            )
         try:
             if patch_type == "strategic":
                 return strategically_patched(document, body, schema_in(document))
@@ -229,8 +257,16 @@ def patch(call: KubectlCall, body: Any) -> ParsedEdit:
             is_whole = server.knowledge_of(item) is Knowledge.WHOLE
             if not (is_whole or type_has_field(type(item), error.pointer)):
                 why = f"{error.pointer} of {ObjectName.of(item)} was not read"
-                raise UndecidedError(why, DoubtCode.NOT_READ) from None
-            raise _refusal(item, f"cannot be patched: {error}") from None
+                raise UndecidedError(
+                    why,
+                    DoubtCode.NOT_READ,
+                    subject=Uncertainty.UNREAD_FIELD.of(ObjectName.of(item), error.pointer),
+                ) from None
+            raise _refusal(
+                item,
+                f"cannot be patched: {error}",
+                subject=Objection.FAILED_PATCH.of(error.pointer),
+            ) from None
 
     return edit, call.arguments
 
@@ -244,7 +280,9 @@ def _matching_containers(document: Value, item: Object, pattern: str) -> list[Va
     if not matching:
         names = ", ".join(str(container.get("name")) for container in containers)
         hint = f"containers: {names}" if names else ""
-        raise _refusal(item, f"has no container {pattern}", hint)
+        raise _refusal(
+            item, f"has no container {pattern}", hint, subject=Objection.NO_CONTAINER.of(pattern)
+        )
     return matching
 
 
@@ -302,7 +340,9 @@ def set_env(call: KubectlCall) -> ParsedEdit:
         # A snapshot file has no variables, so it is not known whether a removal changes anything.
         if None in values.values() and server.knowledge_of(item) is not Knowledge.WHOLE:
             raise UndecidedError(
-                f"the variables of {ObjectName.of(item)} were not read", DoubtCode.NOT_READ
+                f"the variables of {ObjectName.of(item)} were not read",
+                DoubtCode.NOT_READ,
+                subject=Uncertainty.UNREAD_FIELD.of(ObjectName.of(item), "env"),
             )
         for container in _matching_containers(document, item, call.text("containers", "*")):
             container["env"] = _with_variables(container.get("env") or (), values)
@@ -329,7 +369,7 @@ def set_service_account(call: KubectlCall) -> ParsedEdit:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if (spec := pod_spec_in(document)) is None:
-            raise _refusal(item, "has no pods")
+            raise _refusal(item, "has no pods", subject=Objection.WRONG_KIND.of())
         spec["serviceAccountName"] = spec["serviceAccount"] = call.arguments[-1]
         return document
 
@@ -341,9 +381,9 @@ def _require_rollout_support(
 ) -> Workload:
     """Return `item` as a workload, or raise if a verb of `kubectl rollout` would refuse it."""
     if not isinstance(item, Workload) or item.kind_name not in kinds:
-        raise _refusal(item, f"does not support {verb}")
+        raise _refusal(item, f"does not support {verb}", subject=Objection.WRONG_KIND.of())
     if item.paused and verb != "rollout resume":
-        raise _refusal(item, "is paused")
+        raise _refusal(item, "is paused", subject=Objection.PAUSED.of())
     return item
 
 
@@ -372,7 +412,7 @@ def pause(call: KubectlCall) -> ParsedEdit:
         workload = _require_rollout_support(item, call.verb, _PAUSABLE_KINDS)
         # Pausing a paused workload is refused above, so this only applies to `rollout resume`.
         if workload.paused == pauses:
-            raise _refusal(item, "is not paused")
+            raise _refusal(item, "is not paused", subject=Objection.NOT_PAUSED.of())
         return _merge_into({"spec": {"paused": pauses}}, document)
 
     return edit, call.arguments
@@ -390,18 +430,23 @@ def undo(call: KubectlCall) -> ParsedEdit:
         # The input may lack all revisions, or have the wanted one without its pod spec.
         if not templates or not value_at(templates.get(number, document), "spec"):
             raise UndecidedError(
-                f"the revisions of {ObjectName.of(item)} were not read", DoubtCode.NOT_READ
+                f"the revisions of {ObjectName.of(item)} were not read",
+                DoubtCode.NOT_READ,
+                subject=Uncertainty.REVISIONS.of(ObjectName.of(item)),
             )
         if number not in templates:
             raise _refusal(
-                item, f"has no revision {requested}" if requested else "has no earlier revision"
+                item,
+                f"has no revision {requested}" if requested else "has no earlier revision",
+                subject=Objection.NO_REVISION.of(requested),
             )
         limit = value_at(document, "spec.revisionHistoryLimit")
         newer_revisions = sum(other > number for other in templates)
         if isinstance(limit, int) and newer_revisions > limit:
             raise UndecidedError(
                 f"{ObjectName.of(item)} may not roll back: "
-                f"its revisionHistoryLimit of {limit} may have deleted revision {number}"
+                f"its revisionHistoryLimit of {limit} may have deleted revision {number}",
+                subject=Uncertainty.EXPIRED_REVISION.of(ObjectName.of(item), limit, number),
             )
         if number == max(templates):  # that is the current revision
             return document

@@ -18,7 +18,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.snapshot.kinds import Kind
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 
 _MAX_LENGTH: Final = 500
 _LABEL_PREFIX: Final = "metadata.labels."
@@ -60,7 +60,10 @@ class _Field(Record):
         if self.index is None:
             return items
         if not -len(items) <= self.index < len(items):
-            raise RefusedError("kubectl get finds too few objects for the index in its JSONPath")
+            raise RefusedError(
+                "kubectl get finds too few objects for the index in its JSONPath",
+                subject=Objection.TOO_FEW_OBJECTS.of(),
+            )
         return [items[self.index]]
 
 

@@ -15,13 +15,14 @@ from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.server import Server
@@ -41,10 +42,12 @@ def last_applied_manifest(item: Object, server: Server) -> Value:
     if manifest := server.known.last_manifest(name, known, KUBECTL, owners):
         return manifest
     if known.knowledge is Knowledge.WHOLE:
-        raise RefusedError(f"{name} has no last applied manifest")
+        raise RefusedError(
+            f"{name} has no last applied manifest", subject=Objection.NO_LAST_APPLIED.of(name)
+        )
     if owners.own is None or owners.server_side is not False or owners.deploy_tool.keeps_releases:
         problem = f"the input lacks the last applied manifest of {name}"
-        raise UndecidedError(problem, DoubtCode.NOT_READ)
+        raise UndecidedError(problem, DoubtCode.NOT_READ, subject=Uncertainty.LAST_APPLIED.of(name))
     kind = BY_TYPE[type(item)]
     return {
         "apiVersion": kind.api_version,
@@ -73,7 +76,10 @@ class SetLastApplied(ChangingCommand, kw_only=True):
             earlier = last_applied_manifest(item, server)
             owners = server.known.owners(name, server.known.version_of(item))
             if owners.server_side or owners.deploy_tool.keeps_releases:
-                raise UndecidedError(f"{name} was not last written by a client-side apply")
+                raise UndecidedError(
+                    f"{name} was not last written by a client-side apply",
+                    subject=Uncertainty.EARLIER_WRITER.of(name),
+                )
             server.with_set_last_applied.add(name)
             if is_outline(manifest):
                 server.known.disown(name, _removed_spec_fields(earlier, manifest, name))
@@ -83,7 +89,10 @@ class SetLastApplied(ChangingCommand, kw_only=True):
     def _send_untracked(
         self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
-        raise UndecidedError(f"the last applied manifest of a {named.kind.name} is not simulated")
+        raise UndecidedError(
+            f"the last applied manifest of a {named.kind.name} is not simulated",
+            subject=Uncertainty.LAST_APPLIED.of(named.kind.name),
+        )
 
 
 def _removed_spec_fields(before: Value, after: Value, name: ObjectName) -> set[str]:
@@ -92,5 +101,5 @@ def _removed_spec_fields(before: Value, after: Value, name: ObjectName) -> set[s
     kept = {field: value for field, value in before["spec"].items() if field in spec}
     if after != before | {"spec": kept}:
         problem = f"the input lacks the last applied manifest of {name}"
-        raise UndecidedError(problem, DoubtCode.NOT_READ)
+        raise UndecidedError(problem, DoubtCode.NOT_READ, subject=Uncertainty.LAST_APPLIED.of(name))
     return set(before["spec"].keys() - kept.keys())

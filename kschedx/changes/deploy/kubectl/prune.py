@@ -23,6 +23,7 @@ from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.write_manifests import WriteManifests
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.selectors import Selector
@@ -78,7 +79,12 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
             )
         if uncertain_kinds:
             message = f"it is not known which {join_all(sorted(uncertain_kinds))} objects it prunes"
-            doubt = Doubt(message, is_about_outcome=False, code=DoubtCode.NOT_READ)
+            doubt = Doubt(
+                message,
+                is_about_outcome=False,
+                code=DoubtCode.NOT_READ,
+                subject=Uncertainty.PRUNED_OBJECTS.of(*sorted(uncertain_kinds)),
+            )
             yield KnownResult(line=self.line, verb=self.verb, request=Request(doubts=[doubt]))
 
     def _find_pruned(self, server: ScriptServer) -> tuple[list[RequestedObject], set[str]]:

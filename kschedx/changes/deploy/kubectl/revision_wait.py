@@ -15,6 +15,7 @@ from kschedx.changes.deploy.kubectl.reader import ONLY_READS
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import parse_selection
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.cluster.wording.references import ObjectName
@@ -44,7 +45,9 @@ class AwaitRevision(Command, kw_only=True):
         original = server.initial.get(StatefulSet, named.object_name.key)
         if not (item and original and original.status.update_revision):
             problem = f"the revision of {named.object_name} is not known"
-            raise UndecidedError(problem, DoubtCode.NOT_READ)
+            raise UndecidedError(
+                problem, DoubtCode.NOT_READ, subject=Uncertainty.REVISIONS.of(named.object_name)
+            )
         has_new_template = item.templates != original.templates
         if original.status.update_revision != self.old_revision or has_new_template:
             return True
@@ -52,7 +55,10 @@ class AwaitRevision(Command, kw_only=True):
         if owner is None:
             return False
         if ObjectName(*owner) not in server.edited:
-            raise UndecidedError(f"whether {named.object_name} gets a new revision is not known")
+            raise UndecidedError(
+                f"whether {named.object_name} gets a new revision is not known",
+                subject=Uncertainty.NEW_REVISION.of(named.object_name),
+            )
         # What the operator does is simulated after the script.
         server.awaited_stateful_sets.add(Owner.of(item))
         return True

@@ -14,13 +14,14 @@ from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import Kind
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import RequestedObject
 
 _ReadState = Callable[[Object], str]
@@ -58,14 +59,24 @@ class StateTest(Command, kw_only=True):
             name = ObjectName.of(item)
             actual = _STATES[self.state](item)
             if not actual:
-                raise UndecidedError(f"the state of {name} was not read", DoubtCode.NOT_READ)
+                raise UndecidedError(
+                    f"the state of {name} was not read",
+                    DoubtCode.NOT_READ,
+                    subject=Uncertainty.OBJECT_STATE.of(name),
+                )
             if actual != self.expected:
-                raise RefusedError(f"{name} is not in the state that kubectl wait tests")
+                raise RefusedError(
+                    f"{name} is not in the state that kubectl wait tests",
+                    subject=Objection.OTHER_STATE.of(name),
+                )
 
     def _send_untracked(
         self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
-        raise UndecidedError(f"a wait for a {named.kind.name} is not simulated")
+        raise UndecidedError(
+            f"a wait for a {named.kind.name} is not simulated",
+            subject=Uncertainty.WAIT.of(named.kind.name),
+        )
 
 
 def parse_state_test(call: KubectlCall, selection: Selection, line: int) -> StateTest:

@@ -35,7 +35,7 @@ from kschedx.changes.deploy.shell.programs import (
     unsupported_program_error,
 )
 from kschedx.changes.deploy.shell.syntax import UNKNOWN
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 
 _Arguments = ParamSpec("_Arguments")
 _Result = TypeVar("_Result")
@@ -187,7 +187,10 @@ class ShellSession:
                 raise
             # A query has printed nothing, so the real kubectl fails too.
             refusal = RefusedError(
-                error.message, "kubectl get has printed no name for it", "no-such-object"
+                error.message,
+                "kubectl get has printed no name for it",
+                "no-such-object",
+                subject=Objection.NO_NAME.of(),
             )
             request = Request(refusals=[refusal])
             return [KnownResult(line=line.number, verb=parse_call(arguments).verb, request=request)]

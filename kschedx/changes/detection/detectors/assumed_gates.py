@@ -37,7 +37,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
                 (Row(Label.CHECK, f"add --feature-gate {_GATE}=true, or =false if it is off"),),
                 about="feature gate",
             )
-            yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
+            yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False, details=count)
 
 
 def _shows_gate(cluster: Snapshot) -> bool:

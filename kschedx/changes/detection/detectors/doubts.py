@@ -15,7 +15,11 @@ from kschedx.base.record import replace
 from kschedx.base.words import kind_spellings
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.deploy.kind_roles import intercepted_resources
-from kschedx.changes.detection.failed_starts import describe_start_obstacle, doubt_code
+from kschedx.changes.detection.failed_starts import (
+    describe_start_obstacle,
+    doubt_code,
+    obstacle_details,
+)
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.rollbacks import rollback_doubts
 from kschedx.changes.scenarios.drain.report import DrainOutcome
@@ -26,6 +30,7 @@ from kschedx.changes.scenarios.summary import (
     undecided_summary,
     unread_budgets_doubt,
 )
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -94,9 +99,18 @@ def _command_doubts(change: ChangeResult) -> Iterator[Doubt]:
             yield replace(doubt, line=command.line)
         for write in command.end.writes:
             if write.validation.doubts:
-                message = f"{write.name}: {write.validation.doubts[0].message}"
+                invalid = write.validation.doubts[0]
+                message = f"{write.name}: {invalid.message}"
                 code = DoubtCode.MAY_BE_REFUSED
-                yield Doubt(message, line=command.line, code=code, objects=(write.name,))
+                yield Doubt(
+                    message,
+                    line=command.line,
+                    code=code,
+                    objects=(write.name,),
+                    subject=Uncertainty.INVALID_FIELD.of(
+                        invalid.field, invalid.path, invalid.fault
+                    ),
+                )
     if change.commands:
         yield from _new_webhook_doubts(change.commands)
 
@@ -119,7 +133,13 @@ def _new_webhook_doubts(commands: Sequence[CommandResult]) -> Iterator[Doubt]:
             for webhook in matching_webhooks:
                 del resources_by_webhook[webhook]
                 message = f"{webhook} may refuse {without_api_group(write.name)}"
-                yield Doubt(message, line=command.line, code=DoubtCode.POLICY, objects=(webhook,))
+                yield Doubt(
+                    message,
+                    line=command.line,
+                    code=DoubtCode.POLICY,
+                    objects=(webhook,),
+                    subject=Uncertainty.NEW_WEBHOOK.of(write.name),
+                )
             is_webhook = write.name.kind.endswith("WebhookConfiguration") and write.after.document
             if is_webhook and write.before.typed is None:
                 resources_by_webhook[write.name] = (
@@ -137,7 +157,12 @@ def _start_doubts(
     for name, obstacle in obstacles:
         if not obstacle.is_certain:
             origin = describe_start_obstacle(name, obstacle)
-            yield Doubt.of(origin, doubt_code(obstacle), is_about_outcome=is_about_outcome)
+            yield Doubt.of(
+                origin,
+                doubt_code(obstacle),
+                is_about_outcome=is_about_outcome,
+                details=obstacle_details(obstacle),
+            )
 
 
 def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
@@ -152,7 +177,12 @@ def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
     elif world.not_checked:
         yield undecided_summary(world).as_doubt
     elif is_other_change and (message := describe_unseen_pods(world.snapshot)):
-        yield Doubt(message, rows=(SAVE_ALL_PODS,), code=DoubtCode.NOT_READ)
+        yield Doubt(
+            message,
+            rows=(SAVE_ALL_PODS,),
+            code=DoubtCode.NOT_READ,
+            subject=Uncertainty.UNREAD_PODS.of(),
+        )
 
 
 def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
@@ -183,7 +213,11 @@ def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
             missing = f"{in_status - simulated} of the {in_status} Ready pods of"
         name = ObjectName(*owner)
         origin = RiskOrigin(name, f"the input lacks {missing} {name}", about=ABOUT_MISSING_INPUT)
-        yield Doubt.of(origin, DoubtCode.NOT_READ)
+        yield Doubt.of(
+            origin,
+            DoubtCode.NOT_READ,
+            details=Uncertainty.UNREAD_PODS.of(simulated, in_input, in_status),
+        )
 
 
 def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
@@ -198,7 +232,11 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
                 why = why or why_undecided(world, effect.owner)
             if why and effect.owner not in world.starts.doubts:
                 message = f"{effect_workload_name(effect)} may not get its pods: {why}"
-                yield Doubt(message, is_about_outcome=is_node_failure or effect.is_subject)
+                yield Doubt(
+                    message,
+                    is_about_outcome=is_node_failure or effect.is_subject,
+                    subject=Uncertainty.MISSING_PODS.of(effect.owner),
+                )
 
     if world.snapshot.read(PodDisruptionBudget):
         return

@@ -82,8 +82,7 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
             if command.is_last_write:
                 rows = (*rows, *_still_changed_rows(accepted_writes))
             clause = f"{end.command.name} would fail"
-            # The message is that of kubectl, Helm or the API server, and names what is refused.
-            subject = RiskSubject.of(Aspect.COMMAND, end.command.name, error.message)
+            subject = RiskSubject.of(Aspect.COMMAND, end.command.name, error.subject)
             risk = Risk(
                 RiskCode.REFUSED, None, clause, error.message, rows=rows, line=line, subject=subject
             )

@@ -18,6 +18,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.endpoints import Backend, Endpoints, port_key
 from kschedx.changes.detection.facts import SelectsOldRevision, ServiceLeftBehind
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
@@ -61,7 +62,11 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
                 yield from _KeptService(endpoints, old, new, served).issues(backends)
             elif any(selects(old, pod) for _, pod in backends):
                 what = "no longer follows its pods" if new else "is deleted while its pods run"
-                yield _service_doubt(old, f"{what}, {_NOT_SIMULATED}")
+                yield _service_doubt(
+                    old,
+                    f"{what}, {_NOT_SIMULATED}",
+                    subject=Uncertainty.DETACHED_SERVICE.of(new is None),
+                )
         elif new and before.assumed_nodes and _has_endpoints(new) and backends:
             yield from _doubts_without_cluster(new, backends, endpoints)
 
@@ -121,7 +126,9 @@ def _unread_services_doubt(target: Target) -> Doubt:
     headline = f"the input has no Services, and one may lose the pods of {target.shown_name}"
     why = "they lose a label or a named port"
     return Doubt.of(
-        RiskOrigin(target.shown_name, headline, why, about=ABOUT_MISSING_INPUT), DoubtCode.NOT_READ
+        RiskOrigin(target.shown_name, headline, why, about=ABOUT_MISSING_INPUT),
+        DoubtCode.NOT_READ,
+        details=Uncertainty.UNREAD_KIND.of(Service.kind_name),
     )
 
 
@@ -154,7 +161,9 @@ class _KeptService(Record, dict=True):
             later_loss = self._find_loss(self.endpoints.pods_after_rollouts(self.new.namespace))
             if isinstance(later_loss, Risk):
                 what = "would lose endpoints once the rollout completes"
-                yield _service_doubt(self.old, what, later_loss.cause)
+                yield _service_doubt(
+                    self.old, what, later_loss.cause, subject=Uncertainty.LATER_ENDPOINTS.of()
+                )
 
     def _find_loss(self, simulated: list[Backend]) -> Issue | None:
         """Return the first way in which the Service loses traffic with these pods; None if none."""
@@ -166,7 +175,12 @@ class _KeptService(Record, dict=True):
         workload = selected[0].workload
         if self.endpoints.shrinks(workload) and self._selects_only_some_pods(workload, simulated):
             why = f"it selects only some pods of {workload}, and the change may remove those"
-            return _service_doubt(self.old, "may lead to no pod", why)
+            return _service_doubt(
+                self.old,
+                "may lead to no pod",
+                why,
+                subject=Uncertainty.SHRINKING_SELECTION.of(workload),
+            )
         if ports := self._lost_ports(backend.pod for backend in selected):
             return self._explain_lost_port(ports[0], selected[0])
         if risk := next(self._taken_port_risks(selected), None):
@@ -174,7 +188,11 @@ class _KeptService(Record, dict=True):
         if any(pod.ready for pod in self.served) and self._has_gap():
             is_same = self.old.spec == self.new.spec
             when = "for a time" if is_same else "until the first new one is Ready"
-            return _service_doubt(self.old, f"leads to no pod {when}, {_NOT_SIMULATED}")
+            return _service_doubt(
+                self.old,
+                f"leads to no pod {when}, {_NOT_SIMULATED}",
+                subject=Uncertainty.ENDPOINT_GAP.of(is_same),
+            )
         return None
 
     def _selects_only_some_pods(self, workload: ObjectName, simulated: list[Backend]) -> bool:
@@ -309,7 +327,12 @@ class _KeptService(Record, dict=True):
         if all(pod.labels.get(key) != selected_hash for pod in self.served):
             # That is no hash of the old pods, so it may be the real hash of the new ones.
             why = f"the {key} of the new pods of {workload} is not known"
-            return _service_doubt(self.old, "may lead to no pod", why)
+            return _service_doubt(
+                self.old,
+                "may lead to no pod",
+                why,
+                subject=Uncertainty.SELECTED_HASH.of(key, workload),
+            )
         origin = self._describe_mismatch(
             workload, {key: selected_hash}, f"get another {key} with each rollout"
         )
@@ -350,7 +373,13 @@ class _KeptService(Record, dict=True):
         if self.new.spec.cluster_ip == "None":
             # The clients of a headless Service connect to the pods themselves.
             what = f"would lose its port {port.port} for clients that look the port up"
-            return _service_doubt(self.new, what, cause, _port_field(port))
+            return _service_doubt(
+                self.new,
+                what,
+                cause,
+                _port_field(port),
+                subject=Uncertainty.TARGET_PORT.of(port.port, workload),
+            )
 
         wanted = port_key(port.target_port, port.protocol)
         ports = self.endpoints.named_ports(pod.spec)
@@ -400,16 +429,32 @@ def _doubts_without_cluster(
             origin = RiskOrigin(workload, f"{name} {what}", why, about=str(name))
             yield Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False)
         else:
-            yield _service_doubt(service, what, f"the {key} of {workload} is not known")
+            yield _service_doubt(
+                service,
+                what,
+                f"the {key} of {workload} is not known",
+                subject=Uncertainty.SELECTED_HASH.of(key, workload),
+            )
         return
     selected = [backend for backend in backends if selects(service, backend.pod)]
     if not selected:
-        yield _service_doubt(service, what, "it selects no pod of these manifests")
+        yield _service_doubt(
+            service,
+            what,
+            "it selects no pod of these manifests",
+            subject=Uncertainty.SELECTED_PODS.of(),
+        )
         return
     ports = endpoints.unresolved_ports(service, (pod.spec for _, pod in selected))
     if ports and not any(endpoints.has_unknown_ports(workload) for workload, _ in selected):
         why = f"its pods in these manifests have no port named {ports[0].target_port}"
-        yield _service_doubt(service, what, why, _port_field(ports[0]))
+        yield _service_doubt(
+            service,
+            what,
+            why,
+            _port_field(ports[0]),
+            subject=Uncertainty.TARGET_PORT.of(ports[0].target_port),
+        )
 
 
 def _port_field(port: ServicePort) -> SuspectField:
@@ -439,7 +484,9 @@ def _service_risk(origin: RiskOrigin, workload: ObjectName, change: ChangeResult
     return replace(risk, workload=None, others=(service,), subject=subject)
 
 
-def _service_doubt(service: Service, what: str, why: str = "", *fields: SuspectField) -> Doubt:
+def _service_doubt(
+    service: Service, what: str, why: str = "", *fields: SuspectField, subject: DoubtSubject
+) -> Doubt:
     """Return a doubt whose headline is the Service's name, followed by `what`.
 
     `fields` are the fields that may be at fault, apart from the selector.
@@ -447,4 +494,4 @@ def _service_doubt(service: Service, what: str, why: str = "", *fields: SuspectF
     name = ObjectName.of(service)
     all_fields = (*fields, *suspects.fields_at("spec.selector"))
     origin = RiskOrigin(name, f"{name} {what}", why, suspects=all_fields, about=_ABOUT)
-    return Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False)
+    return Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False, details=subject)

@@ -97,7 +97,12 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
         origin = RiskOrigin(
             subject, headline, why, rows, about=ABOUT_UNREAD + kinds[0], cause=(why, effect)
         )
-        yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=needs[0].is_about_outcome)
+        yield Doubt.of(
+            origin,
+            DoubtCode.NOT_READ,
+            is_about_outcome=needs[0].is_about_outcome,
+            details=tuple(kinds),
+        )
 
 
 def _is_unmet(need: _Need, as_read: Snapshot) -> bool:

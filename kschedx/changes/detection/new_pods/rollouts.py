@@ -99,7 +99,8 @@ class WrittenRollout(Record):
         elif self.analysis.outcome is RolloutOutcome.NOT_CHECKED:
             origin = self.origin(f"the rollout of {name} is not checked", ABOUT_ROLLOUT)
             why = Row(Label.WHY, self.analysis.reported_run.reason, is_detail=True)
-            yield Doubt.of(replace(origin, rows=(*origin.rows, why)))
+            cause = self.analysis.doubt
+            yield Doubt.of(replace(origin, rows=(*origin.rows, why)), details=cause and cause.key)
         if not (self.analysis.outcome.finding or self.has_victims):
             yield from self._other_issues()
 
@@ -162,7 +163,7 @@ class WrittenRollout(Record):
                 yield attribute_to_object(risk, name, facts)
         # For a rollout that is not checked, `issues` has a doubt already.
         if self.analysis.outcome is not RolloutOutcome.NOT_CHECKED:
-            for doubt in assessment.doubts:
+            for doubt in assessment.all_doubts:
                 yield attribute_to_object(doubt, name)
 
 

@@ -8,7 +8,7 @@ tells the doubts about one object apart.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
@@ -27,7 +27,7 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
-from kschedx.model.cluster.status.missing_facts import missing_fact
+from kschedx.model.cluster.status.missing_facts import MissingFact, missing_fact
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
 from kschedx.model.snapshot.admission.admit import Admission
@@ -55,29 +55,27 @@ _CLASS_FIELDS: Final = {"PriorityClass": "priorityClassName", "RuntimeClass": "r
 
 
 def doubts_about_pods(analysis: NewPodAnalysis) -> Iterator[Doubt]:
-    """Return a doubt for each reason why a workload's new pods are not checked, or only partly."""
+    """Yield a doubt for each reason why a workload's new pods are not checked, or only partly."""
     applied = analysis.applied
     plan = analysis.applied.plan
-    origins = [
-        not_checked_origin(name, why, ABOUT_MISSING_INPUT) for name, why in _missing_facts(analysis)
-    ]
+    for name, fact in _missing_facts(analysis):
+        yield _as_doubt(not_checked_origin(name, fact.clause, ABOUT_MISSING_INPUT), fact.kind)
     for name in plan.names_lacking_namespace:
         why = f"the cluster has no namespace {name.namespace}, and its deploy tool creates none"
-        origins.append(not_checked_origin(name, why, "namespace"))
+        yield _as_doubt(not_checked_origin(name, why, "namespace"))
     for change in plan.resource_changes:  # the custom resources of operators
         if change.why_unchecked and change.shown not in analysis.decided_by_kueue:
             origin = not_checked_origin(change.shown, change.why_unchecked, ABOUT_CUSTOM_RESOURCE)
-            origins.append(replace(origin, headline=change.unchecked_headline))
+            yield _as_doubt(replace(origin, headline=change.unchecked_headline))
     for name, why in plan.unknown_fields:
-        origins.append(_partly_checked(name, why, "unknown fields"))
+        yield _as_doubt(_partly_checked(name, why, "unknown fields"))
     for name, why in workloads_under_new_policies(applied):
-        origins.append(_partly_checked(name, why, "mutating policy"))
-    origins += _undecided_new_pods(analysis.new_pods)
-    origins += _unmodelled_workloads(analysis.new_pods.applied)
-    origins += _undecided_volcano_jobs(analysis.volcano_jobs)
+        yield _as_doubt(_partly_checked(name, why, "mutating policy"))
+    yield from _undecided_new_pods(analysis.new_pods)
+    yield from _unmodelled_workloads(analysis.new_pods.applied)
+    yield from _undecided_volcano_jobs(analysis.volcano_jobs)
     if analysis.kueue:
-        origins += analysis.kueue.not_checked()
-    return map(_as_doubt, origins)
+        yield from map(_as_doubt, analysis.kueue.not_checked())
 
 
 def _partly_checked(name: ObjectName, message: str, about: str) -> RiskOrigin:
@@ -86,8 +84,9 @@ def _partly_checked(name: ObjectName, message: str, about: str) -> RiskOrigin:
     )
 
 
-def _as_doubt(origin: RiskOrigin) -> Doubt:
-    return Doubt.of(origin, _CODE_BY_ABOUT.get(origin.about, DoubtCode.NOT_SIMULATED))
+def _as_doubt(origin: RiskOrigin, *details: Hashable) -> Doubt:
+    code = _CODE_BY_ABOUT.get(origin.about, DoubtCode.NOT_SIMULATED)
+    return Doubt.of(origin, code, details=details)
 
 
 def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
@@ -178,63 +177,74 @@ def _is_handled(write: Write) -> bool:
     return _is_scaled_object(write) or makes_pods(group, kind, spec)
 
 
-def _undecided_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
+def _undecided_new_pods(new_pods: NewPods) -> Iterator[Doubt]:
     """Report workloads whose new pods may or may not get a node, or start on it."""
     for pending in new_pods.pending:
         name = pending.target.shown_name
         if reason := pending.unknown_reason:
-            yield not_checked_origin(name, reason, "placing")
+            yield _as_doubt(not_checked_origin(name, reason, "placing"))
         elif reason := pending.held_reason:
             headline = f"{name} is not checked"
             fields = pending.first_pod.suspects
-            yield RiskOrigin(name, headline, reason, suspects=fields, about="held")
+            yield _as_doubt(RiskOrigin(name, headline, reason, suspects=fields, about="held"))
     for target, why in new_pods.doubted_starts:
-        yield not_checked_origin(target.shown_name, why, "starting")
+        yield _as_doubt(not_checked_origin(target.shown_name, why, "starting"))
     for workload in new_pods.partly_simulated:
         if workload.wanted <= workload.capacity:  # with more, it is certain that they do not fit
             message = f"only {workload.simulated} of its {workload.wanted} pods were simulated"
             name = workload.target.shown_name
             fields = suspects.replica_fields(workload.wanted)
             headline = f"{name} is only partly checked"
-            yield RiskOrigin(name, headline, message, suspects=fields, about="placing")
+            yield _as_doubt(
+                RiskOrigin(name, headline, message, suspects=fields, about="placing"),
+                workload.wanted,
+            )
     for blocked in new_pods.blocked_volumes:
         if blocked.volume.driver:  # only set if that driver may allow a second node
-            yield blocked.origin()
+            yield _as_doubt(blocked.origin(), blocked.volume.driver)
 
 
-def _unmodelled_workloads(applied: SimulatedApply) -> Iterator[RiskOrigin]:
+def _unmodelled_workloads(applied: SimulatedApply) -> Iterator[Doubt]:
     """Report workloads that kschedx cannot simulate reliably."""
     for target in applied.targets:
         if reason := target.why_not_simulated:
-            yield not_checked_origin(target.shown_name, reason, "controller")
+            yield _as_doubt(not_checked_origin(target.shown_name, reason, "controller"))
         # The cluster has recorded a refusal of the workload's pods, which may or may not last.
         if target.change != CHANGED and (refusal := applied.scenario.doubts.get(target.shown_name)):
-            yield not_checked_origin(target.shown_name, refusal.doubt, "refusal")
+            yield _as_doubt(
+                not_checked_origin(target.shown_name, refusal.doubt, "refusal"),
+                refusal.code,
+                refusal.about,
+            )
         pod = applied.world.admission.next_pod_of(target.item)
         scheduler = applied.control_plane.scheduler_for(pod)
         if plugins := scheduler.not_modelled(applied.world.cluster.view(pod)):
             verb = inflect(len(plugins), "affects", "affect")
             message = f"{join_names(plugins)} {verb} placement but cannot be replayed"
-            yield not_checked_origin(target.shown_name, message, "not-modelled")
+            yield _as_doubt(
+                not_checked_origin(target.shown_name, message, "not-modelled"), *plugins
+            )
         for kind, name in _unread_classes(applied, target):
             message = f"no {kind} objects were read, so {name} is unknown"
             origin = not_checked_origin(target.shown_name, message, f"{kind} {name}")
-            yield replace(origin, suspects=(suspects.in_pod(_CLASS_FIELDS[kind]),))
+            yield _as_doubt(replace(origin, suspects=(suspects.in_pod(_CLASS_FIELDS[kind]),)))
     if not applied.world.settled:
         for target in applied.new_or_scaled:
             message = "the simulation of its pods never settles"
-            yield not_checked_origin(target.shown_name, message, "endless")
+            yield _as_doubt(not_checked_origin(target.shown_name, message, "endless"))
 
 
-def _undecided_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[RiskOrigin]:
+def _undecided_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[Doubt]:
     for job in jobs:
         if job.group is None:
-            yield not_checked_origin(job.name, job.unknown_reason, "placing")
+            yield _as_doubt(not_checked_origin(job.name, job.unknown_reason, "placing"))
         # A job whose state is a `finding` would not start anyway, and is reported for that.
         elif job.group.may_refuse and not job.group.state.finding:
             plugins = join_names(job.group.may_refuse)
             message = f"{plugins} may keep it waiting and cannot be replayed"
-            yield not_checked_origin(job.name, message, "not-modelled")
+            yield _as_doubt(
+                not_checked_origin(job.name, message, "not-modelled"), *job.group.may_refuse
+            )
 
 
 def not_checked_origin(name: ObjectName, message: str, about: str) -> RiskOrigin:
@@ -245,11 +255,8 @@ def not_checked_origin(name: ObjectName, message: str, about: str) -> RiskOrigin
     return RiskOrigin(name, f"{name} is not checked", message, about=about, cause=(message,))
 
 
-def _missing_facts(analysis: NewPodAnalysis) -> Iterator[tuple[ObjectName, str]]:
-    """Yield the workloads whose pods run in the simulation, but need a fact that was not read.
-
-    Each comes with a clause that says what the input lacks.
-    """
+def _missing_facts(analysis: NewPodAnalysis) -> Iterator[tuple[ObjectName, MissingFact]]:
+    """Yield the workloads whose pods run in the simulation, but need a fact that was not read."""
     applied = analysis.applied
     stuck = {pending.target.shown_name for pending in analysis.new_pods.pending}
     stuck.update(
@@ -265,7 +272,7 @@ def _missing_facts(analysis: NewPodAnalysis) -> Iterator[tuple[ObjectName, str]]
             continue  # `_unmodelled_workloads` reports those
         pod = next_pod_of(target.item, admission)
         if fact := missing_fact(pod, target.item, applied.with_non_workloads):
-            yield target.shown_name, fact.clause
+            yield target.shown_name, fact
 
 
 def _unread_classes(applied: SimulatedApply, target: Target) -> Iterator[tuple[str, str]]:

@@ -59,7 +59,7 @@ def possible_refusals(plan: ApplyPlan) -> Iterator[Doubt]:
     """Yield a doubt for each refusal that depends on something unknown, such as the version."""
     for name, refused in refused_fields(plan, certain=False):
         origin = replace(_refusal_origin(name, refused, "may"), cause=(refused.message,))
-        yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
+        yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED, details=(refused.path, refused.fault))
     for name, refused in unserved_manifests(plan):
         if _may_be_served(name, plan):
             origin = replace(

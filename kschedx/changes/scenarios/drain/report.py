@@ -242,7 +242,9 @@ class DrainSummary(Summary):
     @classmethod
     def of(cls, summary: Summary) -> Self:
         """Return a general `Summary` as that of a drain, with defaults for the added fields."""
-        return cls(summary.cause, summary.rows, summary.outlook, summary.symptom)
+        return cls(
+            summary.cause, summary.rows, summary.outlook, summary.symptom, unknown=summary.unknown
+        )
 
     @property
     def cause_suffix(self) -> str:

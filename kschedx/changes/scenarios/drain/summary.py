@@ -21,9 +21,10 @@ from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun, DrainSummary
 from kschedx.changes.scenarios.drain.variants import Blockers
-from kschedx.changes.scenarios.drain.webhooks import name_webhooks_and_pods
+from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks, name_webhooks_and_pods
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.summary import ENDLESS_SUMMARY, preemption_rows, undecided_summary
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
@@ -96,7 +97,9 @@ class DrainSummarizer(Record, dict=True):
             return DrainSummary.of(ENDLESS_SUMMARY)
         missing_pods_clause = describe_unseen_pods(world.snapshot)
         if missing_pods_clause and (simulated.may_have_no_blocker or not simulated.stopped_at):
-            return DrainSummary(missing_pods_clause, (SAVE_ALL_PODS,))
+            return DrainSummary(
+                missing_pods_clause, (SAVE_ALL_PODS,), unknown=Uncertainty.UNREAD_PODS.of()
+            )
         if simulated.stopped_at:
             # The drain stops only because a budget waits for pods that kschedx cannot simulate.
             budget_key = simulated.blocked[0].budgets[0]
@@ -106,7 +109,9 @@ class DrainSummarizer(Record, dict=True):
                 f"on {self.run.stopped_at}",
             )
             return DrainSummary(
-                f"PodDisruptionBudget {budget_key} waits for pods that are not simulated", (why,)
+                f"PodDisruptionBudget {budget_key} waits for pods that are not simulated",
+                (why,),
+                unknown=Uncertainty.WAITING_BUDGET.of(budget_key),
             )
         if world.not_checked:
             return DrainSummary.of(undecided_summary(world))
@@ -118,21 +123,30 @@ class DrainSummarizer(Record, dict=True):
             # Objects that could stop the real drain, such as budgets, are missing from the input.
             outlook = f"Nothing else stops the {self._noun}."
             doubt = self.simulated.doubts[0]
-            return DrainSummary(doubt.message, doubt.rows, outlook)
-        if names := join_few_names(
-            self.simulated.workloads_needing_recovery(self.run.workloads_losing_pods)
-        ):
+            return DrainSummary(doubt.message, doubt.rows, outlook, unknown=doubt.subject)
+        recovering = self.simulated.workloads_needing_recovery(self.run.workloads_losing_pods)
+        if names := join_few_names(recovering):
             unsure = Row(
                 Label.UNSURE,
                 "it evicts pods that are not Ready now, and nothing shows that they recover",
             )
             outlook = f"Nothing stops the {self._noun} itself."
-            return DrainSummary(f"{names} may lose Ready pods", (unsure,), outlook)
+            return DrainSummary(
+                f"{names} may lose Ready pods",
+                (unsure,),
+                outlook,
+                unknown=Uncertainty.RECOVERY.of(*recovering),
+            )
         # The only reason that remains is an admission webhook for evictions.
         webhooks, pods = name_webhooks_and_pods(self.simulated.world)
         why = Row(Label.WHY, f"the API server asks before it evicts {pods}")
         outlook = f"Nothing else stops the {self._noun}."
-        return DrainSummary(f"{webhooks} may refuse evictions", (why,), outlook)
+        return DrainSummary(
+            f"{webhooks} may refuse evictions",
+            (why,),
+            outlook,
+            unknown=Uncertainty.EVICTION_WEBHOOKS.of(*eviction_webhooks(self.simulated.world)),
+        )
 
     def _describe_completion(self) -> Iterator[str]:
         """Yield the sentences on a drain that completes: what it evicts, and what delays it."""

@@ -24,6 +24,7 @@ from kschedx.changes.scenarios.summary import (
     preemption_rows,
     undecided_summary,
 )
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.cluster.nodes.daemon_pods import describe_misspelled_selector
 from kschedx.model.cluster.wording.references import ObjectName
@@ -307,13 +308,19 @@ def not_checked_summary(rollout: SimulatedRollout, run: RolloutRun) -> Summary:
         cause = f"the simulation leaves out {join_few_names(plugins)}"
         result = "completes" if rollout.succeeds else "gets stuck"
         doubt = f"it {result} in the simulation, but the real scheduler may decide otherwise"
-        return Summary(cause, (Row(Label.UNSURE, doubt),))
+        return Summary(
+            cause, (Row(Label.UNSURE, doubt),), unknown=Uncertainty.SCHEDULER_PLUGINS.of(*plugins)
+        )
     if not world.settled:
         return ENDLESS_SUMMARY
     if world.not_checked:
         return undecided_summary(world, rollout.owner.namespace)
     cause = f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"
-    return Summary(cause, (Row(Label.UNSURE, "those get a node, but the others may not"),))
+    return Summary(
+        cause,
+        (Row(Label.UNSURE, "those get a node, but the others may not"),),
+        unknown=Uncertainty.UNSIMULATED_PODS.of(rollout.owner, rollout.wanted),
+    )
 
 
 def event_counts(rollout: SimulatedRollout) -> Counter[str]:
