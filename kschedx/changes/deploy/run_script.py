@@ -16,13 +16,13 @@ from kschedx.base.record import Record, field, replace
 from kschedx.changes.deploy.commands import (
     Command,
     CommandRunner,
-    DeleteObjects,
     DrainNodes,
     ScriptProgress,
     Sleep,
     UnreadableLine,
     WaitFor,
 )
+from kschedx.changes.deploy.delete_objects import DeleteObjects
 from kschedx.changes.deploy.kind_roles import is_deferred
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.request import Request

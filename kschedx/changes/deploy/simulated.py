@@ -17,11 +17,11 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.changes.deploy.commands import (
     Command,
     CommandRunner,
-    DeleteObjects,
     DrainNodes,
     Sleep,
     StoreObjects,
 )
+from kschedx.changes.deploy.delete_objects import DeleteObjects
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.run_script import CommandEnd, RunScript, ScriptEnd
 from kschedx.changes.deploy.selection import Selection

@@ -10,7 +10,11 @@ from typing import Final, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
-from kschedx.changes.scenarios.missing_input import how_to_save_rows, missing_input_rows
+from kschedx.changes.scenarios.missing_input import (
+    SAVE_ALL_PODS,
+    how_to_save_rows,
+    missing_input_rows,
+)
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
@@ -126,6 +130,13 @@ def preemption_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     for row in eviction_rows(outcome, naming, Label.PREEMPTION):
         if row not in shown:
             yield row.as_detail()
+
+
+def unseen_pods_doubt(clause: str) -> Doubt:
+    """Return the doubt that the input lacks pods. `clause` is from `describe_unseen_pods`."""
+    return Doubt(
+        clause, Uncertainty.UNREAD_PODS.of(), rows=(SAVE_ALL_PODS,), code=DoubtCode.NOT_READ
+    )
 
 
 def unread_budgets_doubt(world: World) -> Doubt:

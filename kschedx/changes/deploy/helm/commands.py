@@ -25,16 +25,17 @@ from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.commands import (
     ChangingCommand,
     Command,
-    DeleteObjects,
     KnownResult,
     ScriptProgress,
     WaitFor,
 )
+from kschedx.changes.deploy.delete_objects import DeleteObjects
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError, with_line_number
 from kschedx.changes.deploy.helm.flags import ONLY_IN_HELM_4
 from kschedx.changes.deploy.helm.preflight import UnknownKindError, require_creatable
 from kschedx.changes.deploy.helm.release_objects import UNSEEN_KINDS_NOTE, objects_of_release
 from kschedx.changes.deploy.helm.rendering import ChartRenderer
+from kschedx.changes.deploy.helm.resource_policy import is_kept_by_policy
 from kschedx.changes.deploy.helm.revisions import (
     DEPLOYED,
     FAILED,
@@ -65,11 +66,8 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import HELM
-from kschedx.model.ecosystem.tool_options import HELM_KEEP, HELM_KEEP_AT_UNINSTALL
-from kschedx.model.snapshot.admission.field_owners import fields_by_manager
-from kschedx.model.snapshot.admission.object_options import ObjectOptions
+from kschedx.model.ecosystem.tool_options import HELM_KEEP
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import metadata_of
@@ -117,15 +115,8 @@ class HelmCommand(ChangingCommand, kw_only=True):
         except UndecidedError as error:
             yield action.report(doubts=[error.doubt])
         except OutOfReachError as error:
-            yield action.report(
-                doubts=[
-                    Doubt(
-                        str(error),
-                        code=DoubtCode.NOT_READ,
-                        subject=Uncertainty.UNREACHABLE_CHART.of(action.release),
-                    )
-                ]
-            )
+            subject = Uncertainty.UNREACHABLE_CHART.of(action.release)
+            yield action.report(doubts=[Doubt(str(error), subject, code=DoubtCode.NOT_READ)])
         except NotRenderedError as error:
             raise with_line_number(UnreadableError(str(error)), self.line) from None
 
@@ -482,7 +473,7 @@ class _Action(Record, dict=True):
         kept: list[ObjectName] = []
         doubts: list[Doubt] = []
         for name, named in dropped.items():
-            is_kept = _is_kept_by_policy(
+            is_kept = is_kept_by_policy(
                 name, named, snapshot, self.progress, is_uninstall=keep is None
             )
             if is_kept or is_kept is None:
@@ -576,44 +567,6 @@ class _Action(Record, dict=True):
 def _snapshot_doubt(message: str, subject: DoubtSubject) -> Doubt:
     """Return a doubt about something that only the live cluster would show."""
     return Doubt(message, subject, is_about_outcome=False, code=DoubtCode.HELM_SNAPSHOT)
-
-
-def _is_kept_by_policy(
-    name: ObjectName,
-    named: RequestedObject,
-    snapshot: Snapshot,
-    progress: ScriptProgress,
-    *,
-    is_uninstall: bool,
-) -> bool | None:
-    """Return whether helm.sh/resource-policy saves an object from deletion; None if unknown.
-
-    `named` is the object in the old revision. It has no manifest if only a snapshot shows the
-    release. `snapshot` is the cluster at the time of the deletion.
-    """
-    stored = stored_object(named, name, snapshot)
-    manifest = metadata_of(named.manifest)
-    options = ObjectOptions(snapshot, stored, manifest, last=manifest)
-    if not is_uninstall:
-        return options.has(HELM_KEEP)
-    if named.manifest:
-        # Helm deletes only what has no policy at all (pkg/action/resource_policy.go).
-        return HELM_KEEP_AT_UNINSTALL.key in manifest.metadata.annotations
-    # Without the manifest, the live object has to stand in for it. Its annotation counts only if it
-    # comes from the chart, and was not added by somebody else.
-    if stored is None or not options.is_on_live_object(HELM_KEEP_AT_UNINSTALL):
-        return False
-    return _has_helm_set_policy(progress.server().initial.original(stored))
-
-
-def _has_helm_set_policy(document: dict[str, Any] | None) -> bool | None:
-    """Return whether Helm owns an object's resource-policy annotation; None if that is unknown."""
-    fields_of_managers = fields_by_manager(document or {})
-    if not fields_of_managers:
-        return None
-    helm_fields = fields_of_managers.get(HELM.manager, {})
-    annotations = helm_fields.get("f:metadata", {}).get("f:annotations", {})
-    return f"f:{HELM_KEEP.key}" in annotations
 
 
 class _Delete(DeleteObjects, kw_only=True):

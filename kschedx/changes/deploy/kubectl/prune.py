@@ -15,10 +15,10 @@ from kschedx.base.words import join_all
 from kschedx.changes.deploy.commands import (
     ChangingCommand,
     Command,
-    DeleteObjects,
     KnownResult,
     ScriptProgress,
 )
+from kschedx.changes.deploy.delete_objects import DeleteObjects
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer

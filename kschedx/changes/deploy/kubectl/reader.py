@@ -18,7 +18,6 @@ from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.commands import (
     Command,
     CommandRunner,
-    DeleteObjects,
     DrainNodes,
     DryRun,
     EditObjects,
@@ -28,6 +27,7 @@ from kschedx.changes.deploy.commands import (
     Sleep,
     WaitFor,
 )
+from kschedx.changes.deploy.delete_objects import DeleteObjects
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl import derived, edits
 from kschedx.changes.deploy.kubectl.default_flags import ReadDefaults, default_flags

@@ -23,12 +23,12 @@ from kschedx.changes.detection.failed_starts import (
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.rollbacks import rollback_doubts
 from kschedx.changes.scenarios.drain.report import DrainOutcome
-from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.missing_pods import why_undecided
 from kschedx.changes.scenarios.summary import (
     ENDLESS_SUMMARY,
     undecided_summary,
     unread_budgets_doubt,
+    unseen_pods_doubt,
 )
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
@@ -177,12 +177,7 @@ def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
     elif world.not_checked:
         yield undecided_summary(world).as_doubt
     elif is_other_change and (message := describe_unseen_pods(world.snapshot)):
-        yield Doubt(
-            message,
-            rows=(SAVE_ALL_PODS,),
-            code=DoubtCode.NOT_READ,
-            subject=Uncertainty.UNREAD_PODS.of(),
-        )
+        yield unseen_pods_doubt(message)
 
 
 def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:

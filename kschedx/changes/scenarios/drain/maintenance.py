@@ -22,10 +22,8 @@ from kschedx.changes.scenarios.drain.kubectl import (
 )
 from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement, NodeReturn
 from kschedx.changes.scenarios.drain.operators.operators import Operators
-from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
-from kschedx.changes.scenarios.summary import unread_budgets_doubt
-from kschedx.changes.verdicts.doubt_subject import Uncertainty
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.changes.scenarios.summary import unread_budgets_doubt, unseen_pods_doubt
+from kschedx.changes.verdicts.risk import Doubt
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.selectors import Selector
@@ -450,12 +448,7 @@ class _Drainer:
         """Yield a doubt if the input lacks pods, or lacks budgets although pods were evicted."""
         snapshot = self.world.snapshot
         if message := describe_unseen_pods(snapshot):
-            yield Doubt(
-                message,
-                rows=(SAVE_ALL_PODS,),
-                code=DoubtCode.NOT_READ,
-                subject=Uncertainty.UNREAD_PODS.of(),
-            )
+            yield unseen_pods_doubt(message)
         elif not snapshot.read(PodDisruptionBudget) and self._has_evicted_pods():
             yield unread_budgets_doubt(self.world)
 
