@@ -44,6 +44,7 @@ from kschedx.findings.fields import places_of, with_fields
 from kschedx.findings.findings import Finding, FindingSearch, worse_than
 from kschedx.findings.finished_jobs import seconds_until_deleted
 from kschedx.findings.rules import NOT_CHECKED, finding_of, group_by_origin, is_error
+from kschedx.findings.same_error import ErrorComparison
 from kschedx.findings.unchecked_input import unchecked_input
 from kschedx.input.files.manifests import Manifests
 from kschedx.input.files.unrendered import VARIABLE
@@ -307,6 +308,7 @@ def _errors_of_one_case(
                 (*(row.as_detail() for row in with_fixes.rows), *removals.rows),
                 suspects=with_fixes.suspects,
                 about="removals",
+                grounds=finding.grounds,
             )
             fixes = with_fixes.fixes if _is_refused_change(finding) else ()
             yield replace(_as_doubt(finding, origin), fixes=fixes)
@@ -333,16 +335,18 @@ def compare_with_base(
         for finding in base_findings
         if not finding.about_input and not _loses_data_again(finding, change.base, plan.manifests)
     ]
-    base_errors = {(f.key, f.label, f.amount) for f in base_findings if is_error(f)}
+    base_errors = list(filter(is_error, base_findings))
+    comparison = ErrorComparison(base_plan, plan)
 
     # The base's change of a workload may be refused only because the snapshot is older than the
     # base, so the same refusal counts as known. Any other refusal recurs with each change.
     base_workloads = {target.shown_name for target in base_plan.targets}
-    workload_problems = {(f.object, f.label) for f in findings if f.object in base_workloads}
+    workload_problems = [finding for finding in findings if finding.object in base_workloads]
     base_findings = [
-        finding
-        for finding in base_findings
-        if not _is_refused_change(finding) or (finding.object, finding.label) in workload_problems
+        old
+        for old in base_findings
+        if not _is_refused_change(old)
+        or any(comparison.has_same_cause(old, finding) for finding in workload_problems)
     ]
 
     new = worse_than(findings, _hiding_findings(base_findings, base_plan, plan.manifests))
@@ -350,7 +354,11 @@ def compare_with_base(
     if change.is_since_commit:
         # With --base-ref, no error of the base may fail the change, so each becomes a warning.
         note = "the base has this error too, and it stops every change"
-        inherited = [f for f in new if (f.key, f.label, f.amount) in base_errors]
+        inherited = [
+            finding
+            for finding in new
+            if any(comparison.is_same_error(old, finding) for old in base_errors)
+        ]
         if plan.before.assumed_nodes:
             inherited += (
                 finding for finding in new if _is_deadlock_of_base(finding, base_findings)

@@ -32,6 +32,7 @@ def with_request(cpu):
 @pytest.mark.parametrize(
     ("known", "other"),
     [
+        (hook("5"), hook("6")),
         (hook("5"), hook(resources={"requests": {"memory": "20Gi"}})),
         (hook(nodeSelector={"pool": "gpu"}), hook(nodeSelector={"pool": "arm"})),
         (hook(nodeName="x"), hook(nodeName="y")),
@@ -39,7 +40,7 @@ def with_request(cpu):
         (with_limit("256m"), with_limit("512m")),
         (with_request("2"), with_request("3")),
     ],
-    ids=["resource", "label", "node", "class", "limit", "request above limit"],
+    ids=["request", "resource", "label", "node", "class", "limit", "request above limit"],
 )
 def test_error_of_a_hook_is_inherited_only_with_the_same_names_and_amounts(known, other):
     write({"../cluster.yaml": COMPLETE + node("a")})
@@ -50,6 +51,122 @@ def test_error_of_a_hook_is_inherited_only_with_the_same_names_and_amounts(known
         return check(".", "--base-ref=HEAD").code
 
     assert (exit_code(known), exit_code(other)) == (0, 1)
+
+
+def policy(kind, **spec):
+    return document("v1", kind, {"name": "rules", "namespace": "prod"}, spec=spec)
+
+
+def at_most(cpu):
+    return policy("LimitRange", limits=[{"type": "Container", "max": {"cpu": cpu}}])
+
+
+QUOTA = policy("ResourceQuota", hard={"requests.cpu": "2"})
+MEMORY = {"memory": "64Mi"}
+
+
+def setup_job(pod=None, **container):
+    """Return a hook with any fields in its pod spec and its container."""
+    container = {"name": "main", "image": "setup:1", **container}
+    spec = {"restartPolicy": "Never", "containers": [container], **(pod or {})}
+    metadata = {"namespace": "prod", "annotations": {"argocd.argoproj.io/hook": "PreSync"}}
+    metadata["name"] = "setup"
+    return document("batch/v1", "Job", metadata, spec={"template": {"spec": spec}})
+
+
+def requesting(pod=None, **amounts):
+    return setup_job(pod, resources={"requests": amounts})
+
+
+def limited(**amounts):
+    return setup_job(resources={"limits": amounts})
+
+
+def probed(seconds, **container):
+    probe = {"exec": {"command": ["true"]}, "terminationGracePeriodSeconds": seconds}
+    return setup_job(livenessProbe=probe, **container)
+
+
+def claiming(name):
+    return setup_job({"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]})
+
+
+def with_other_content(manifests):
+    """Change the hook's image and the labels of its pods, and give it a variable."""
+    image = '"image": "setup:2", "env": [{"name": "MODE", "value": "fast"}]'
+    template = '"template": {"metadata": {"labels": {"version": "2"}}, "spec"'
+    assert '"image": "setup:1"' in manifests
+    return manifests.replace('"image": "setup:1"', image).replace('"template": {"spec"', template)
+
+
+GPU_POOL = {"nodeSelector": {"pool": "gpu"}}
+NO_CLASS = {"priorityClassName": "high"}
+HOOK_CHANGES = {
+    # The base, a change that leaves its error as it is, and a change that makes it another.
+    "request": (requesting(cpu="5"), requesting(cpu="5", **MEMORY), requesting(cpu="6")),
+    "selector": (
+        requesting(GPU_POOL, cpu="1"),
+        requesting(GPU_POOL, cpu="2"),
+        requesting({"nodeSelector": {"pool": "arm"}}, cpu="1"),
+    ),
+    "class": (
+        requesting(NO_CLASS, cpu="1"),
+        requesting(NO_CLASS, cpu="2"),
+        requesting({"priorityClassName": "low"}, cpu="1"),
+    ),
+    "claim": (claiming("a"), claiming("a"), claiming("b")),
+    "start": (limited(memory="512m"), limited(memory="512m", cpu="1"), limited(memory="256m")),
+    "invalid": (probed(0), probed(0, resources={"requests": MEMORY}), probed(-1)),
+}
+
+
+@needs_git
+@pytest.mark.parametrize("case", HOOK_CHANGES)
+@pytest.mark.parametrize("key", ["name", "generateName"])
+def test_error_of_a_hook_is_inherited_if_only_unrelated_fields_change(case, key):
+    base, unrelated, other = (
+        job.replace('"name": "setup"', f'"{key}": "setup"') for job in HOOK_CHANGES[case]
+    )
+    write({"../cluster.yaml": COMPLETE + node("a")})
+    commit({"all.yaml": deployment() + base})
+
+    def check_with(job):
+        write({"all.yaml": deployment() + job})
+        return check(".", "--base-ref=HEAD")
+
+    inherited = check_with(with_other_content(unrelated))
+    assert (inherited.code, check_with(other).code) == (0, 1)
+    assert "the base has this error too" in inherited.out
+
+
+@needs_git
+@pytest.mark.parametrize(
+    ("base", "unrelated", "other"),
+    [
+        (
+            QUOTA + requesting(cpu="3"),
+            QUOTA + requesting(cpu="3", **MEMORY),
+            QUOTA + requesting(cpu="3500m"),
+        ),
+        (
+            at_most("2") + limited(cpu="3"),
+            at_most("2") + limited(cpu="3", **MEMORY),
+            at_most("1") + limited(cpu="3"),
+        ),
+    ],
+    ids=["quota", "limit range"],
+)
+def test_refusal_of_a_hook_is_inherited_only_with_the_same_amounts(base, unrelated, other):
+    write({"../cluster.yaml": COMPLETE + node("a")})
+    commit({"all.yaml": base.replace("PreSync", "PostSync")})
+
+    def check_with(manifests):
+        write({"all.yaml": manifests.replace("PreSync", "PostSync")})
+        return check(".", "--base-ref=HEAD")
+
+    inherited = check_with(with_other_content(unrelated))
+    assert (inherited.code, check_with(other).code) == (0, 1)
+    assert "the base has this error too" in inherited.out
 
 
 def database(**spec):
@@ -78,6 +195,42 @@ def test_refused_change_is_inherited_only_with_the_same_value(stored, known, oth
         return check(".", "--base-ref=HEAD").code
 
     assert (exit_code(known), exit_code(other)) == (0, 1)
+
+
+def test_refused_change_of_the_base_hides_only_the_same_value():
+    write({"cluster.yaml": COMPLETE + node("a") + database(serviceName="a")})
+    write({"base.yaml": database(serviceName="b")})
+
+    def exit_code(name):
+        write({"new.yaml": database(serviceName=name, minReadySeconds=5)})
+        return ask("check", "new.yaml", "--base", "base.yaml", "-f", "cluster.yaml").code
+
+    assert (exit_code("b"), exit_code("c")) == (0, 1)
+
+
+@needs_git
+def test_refused_change_is_inherited_if_the_pods_of_its_workload_change():
+    write({"../cluster.yaml": COMPLETE + node("a") + database(serviceName="a")})
+    commit({"all.yaml": database(serviceName="b")})
+    changed = workload("StatefulSet", "db", 2, "500m", workload_spec={"serviceName": "b"})
+    write({"all.yaml": changed})
+
+    assert check(".", "--base-ref=HEAD").code == 0
+
+
+@needs_git
+def test_refused_template_of_a_job_is_inherited_only_if_the_same_parts_change():
+    def job(**container):
+        return setup_job(**container).replace("argocd.argoproj.io/hook", "phase")
+
+    write({"../cluster.yaml": COMPLETE + node("a") + job()})
+    commit({"all.yaml": job(resources={"requests": {"cpu": "1"}})})
+
+    def exit_code(**container):
+        write({"all.yaml": job(resources={"requests": {"cpu": "2"}}, **container)})
+        return check(".", "--base-ref=HEAD").code
+
+    assert (exit_code(), exit_code(image="setup:2")) == (0, 1)
 
 
 def test_refusals_of_one_command_stay_apart_if_they_name_other_objects():

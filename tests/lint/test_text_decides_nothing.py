@@ -67,16 +67,6 @@ FOR_DISPLAY = {
     "findings/rules.py: group_by_origin",
 }
 """The functions that only lay an answer out, mostly so that it does not say a thing twice."""
-ASK_IF_UNCHANGED = {
-    "findings/check.py: compare_with_base",
-}
-"""The functions that ask whether the same code writes the same text about two problems.
-
-They look for no words, but only the text has all the amounts and names that may differ. A coarser
-key would take a new problem for a known one, and so would a text that loses a name or an amount:
-tests/findings/test_same_problem.py has cases of that. Do not add to them.
-"""
-ALLOWED = FOR_DISPLAY | ASK_IF_UNCHANGED
 
 
 def last_name(node: ast.AST) -> str:
@@ -202,11 +192,11 @@ def all_readers() -> set[str]:
 
 
 def test_no_function_decides_from_a_sentence_or_a_row() -> None:
-    assert sorted(all_readers() - ALLOWED) == []
+    assert sorted(all_readers() - FOR_DISPLAY) == []
 
 
 def test_no_exception_outlives_its_need() -> None:
-    assert sorted(ALLOWED - all_readers()) == []
+    assert sorted(FOR_DISPLAY - all_readers()) == []
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME, Target
-from kschedx.changes.detection import suspects
+from kschedx.changes.detection import grounds, suspects
 from kschedx.changes.detection.facts import MissingKey, MistypedValue
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DoubtCode, RiskTopic, certainty_verb
@@ -71,6 +71,7 @@ def describe_start_obstacle(name: ObjectName, obstacle: StartObstacle) -> RiskOr
         (_READ_KEYS_NOTE,) if obstacle.is_unread else (),
         suspects=suspects.fields_for_obstacle(obstacle),
         about=_finding_subject(obstacle),
+        grounds=grounds.of_start_obstacle(obstacle),
     )
     if obstacle.intended_value:
         return replace(origin, facts=MistypedValue(obstacle.path[-1], obstacle.intended_value))

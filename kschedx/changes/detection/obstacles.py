@@ -10,13 +10,13 @@ from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count, join_few_names
-from kschedx.changes.detection import suspects
+from kschedx.changes.detection import grounds, suspects
 from kschedx.changes.detection.detectors.stuck import risk_of_later_obstacle
 from kschedx.changes.detection.failed_starts import start_topic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.single_rollout import AssessedRollout
 from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler, with_scale_ups
-from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
+from kschedx.changes.verdicts.origin import Grounds, RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.diagnoses.table import diagnose
 from kschedx.diagnosis.evidence import Evidence, evidence_without_autoscaler
@@ -34,6 +34,7 @@ from kschedx.diagnosis.obstacles.wording import (
     later_obstacle_rows,
     second_obstacle_clause,
 )
+from kschedx.diagnosis.shared_cause import shared_cause_key
 from kschedx.model.api.field_paths import field_at, is_list_segment
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -165,6 +166,7 @@ def _as_risk(name: ObjectName, obstacle: FoundObstacle) -> Risk:
         about=obstacle.code,
         effect=f"a new pod {_SYMPTOMS[obstacle.stage]}",
         cause=(obstacle.cause,),
+        grounds=_grounds_of(obstacle.found),
     )
     return risk_of_later_obstacle(topic, origin)
 
@@ -185,6 +187,17 @@ def _topic_and_fields(found: Hindrance) -> tuple[RiskTopic, tuple[SuspectField, 
     assert found.refusal is not None
     is_of_quota = isinstance(found.refusal, QuotaRefusal)
     return RiskTopic.POD_REFUSED, () if is_of_quota else suspects.fields_for_refusal(found.refusal)
+
+
+def _grounds_of(found: Hindrance) -> Grounds:
+    if found.lack is not None:
+        return grounds.of_start_obstacle(found.lack)
+    if found.diagnosis is not None and found.evidence is not None:
+        cause = shared_cause_key(found.diagnosis, found.evidence, None, only_lead=False)
+        at_fault = suspects.fields_for_diagnosis(found.diagnosis, found.evidence)
+        return grounds.of_pending_pod(cause, found.evidence, at_fault)
+    assert found.refusal is not None
+    return grounds.of_refusal(found.refusal)
 
 
 def _node_fields(write: Write) -> str:

@@ -65,6 +65,22 @@ class SuspectField(Record):
         return ((*pod_spec_path.split("/")[1:], *self.path),)
 
 
+class Grounds(Record):
+    """What tells an error from others of its object, so that `check` knows if the base has it."""
+
+    values: tuple[Hashable, ...] = ()
+    """The codes, names and amounts that the error consists of. None of them is a sentence."""
+    fields: tuple[SuspectField, ...] = ()
+    """The fields of the manifests whose values belong to the error."""
+    is_complete: bool = False
+    """Whether nothing else matters. If not, nearly any change of the object makes the error new."""
+
+    @classmethod
+    def only(cls, *values: Hashable) -> Self:
+        """Return the grounds of an error that is the same whenever these values are."""
+        return cls(values, is_complete=True)
+
+
 class RiskFacts(Record):
     """The data behind an origin's text, from which its fixes are made. Each cause has a subclass.
 
@@ -124,6 +140,7 @@ class RiskOrigin(Record):
     """Whether `rows` already say what admission is assumed to add to pods, such as a sidecar."""
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that the object's change touches."""
+    grounds: Hidden[Grounds] = Grounds()
 
     def with_rows(self, *rows: Row) -> Self:
         """Return a copy with `rows` added, and all rows sorted by label.

@@ -89,6 +89,8 @@ class InvalidField(Record):
     """
     is_superfluous: bool = False
     """Whether the value can be removed without changing the object's meaning, like a duplicate."""
+    changed_parts: frozenset[str] = frozenset()
+    """If `field` is an immutable pod template or pod spec, what changes in it, such as "image"."""
 
     @property
     def has_workaround(self) -> bool:

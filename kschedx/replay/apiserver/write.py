@@ -36,6 +36,8 @@ class DryRunResult(Record):
     warnings: tuple[str, ...] = ()
     pod_refusal: str = ""
     """A clause on why the server refuses the workload's pod; else empty."""
+    server_message: str = ""
+    """The server's own words if it refuses the object or its pod; else empty."""
     pod_codes: frozenset[str] = frozenset()
     """The codes under which kschedx's own model would report the server's refusal of the pod."""
     is_pod_untested: bool = False

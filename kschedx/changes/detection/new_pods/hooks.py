@@ -17,6 +17,7 @@ from kschedx.changes.detection.facts import HookBeforeClaim
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
 from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.origin import Grounds
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic, origin_of, with_origin_fields
 from kschedx.input.files.hooks import Hook
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -55,6 +56,7 @@ def _blame_later_claim(issue: Issue, hook: Hook, plan: ApplyPlan) -> Issue:
         facts=HookBeforeClaim(hook.event),
         suspects=tuple(suspects.claim_name_fields(claim_name)),
         cause=(),
+        grounds=Grounds.only(claim_name),
     )
     # The risk is certain only if no earlier deploy has created the claim. That is known for a first
     # install, with the earlier manifests (--base), and in a real cluster (no assumed nodes).

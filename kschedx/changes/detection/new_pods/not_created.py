@@ -11,12 +11,12 @@ from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SAME
-from kschedx.changes.detection import suspects
+from kschedx.changes.detection import grounds, suspects
 from kschedx.changes.detection.facts import PodsNotCreated
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import count_wanted_pods, pod_total_and_noun
 from kschedx.changes.detection.pod_counts import format_part_of_total, format_pods_would_not
-from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
@@ -63,6 +63,7 @@ def _invalid_pods(applied: SimulatedApply) -> Iterator[RiskOrigin]:
                 about=f"still {refusal.about}" if is_old else refusal.about,
                 cause=(refusal.message,),
                 refusal=refusal,
+                grounds=grounds.of_refusal(refusal),
             )
 
 
@@ -83,6 +84,7 @@ def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
                 if refusal
                 else (),
                 about="quota",
+                grounds=grounds.of_refusal(refusal) if refusal else Grounds(),
             )
         for controller, why in sorted(world.blocked.reasons.items()):
             # The blocked controller may be a ReplicaSet that the written Deployment owns.
@@ -110,6 +112,7 @@ def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
                 effect=effect,
                 cause=(why.message,),
                 blames_other_object=isinstance(why, QuotaRefusal),
+                grounds=grounds.of_refusal(why),
             )
 
 
@@ -134,4 +137,9 @@ def _existing_hooks(plan: ApplyPlan) -> Iterator[RiskOrigin]:
         if changes_immutable_field or not (tool_applies_hooks and earlier_job.run_counts.succeeded):
             name = ObjectName.of(earlier_job)
             why = "it still exists from an earlier run, and its delete policy keeps it"
-            yield RiskOrigin(name, f"as a {hook.event} hook, {name} would not be created", why)
+            yield RiskOrigin(
+                name,
+                f"as a {hook.event} hook, {name} would not be created",
+                why,
+                grounds=Grounds.only(),
+            )

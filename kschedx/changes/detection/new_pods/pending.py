@@ -15,10 +15,10 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SCALED, Target
-from kschedx.changes.detection import suspects
+from kschedx.changes.detection import grounds, suspects
 from kschedx.changes.detection.pod_counts import format_part_of_total, format_pods_would_not
 from kschedx.changes.scenarios.pending_pod import with_autoscaler
-from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
+from kschedx.changes.verdicts.origin import Grounds, RiskFacts, RiskOrigin
 from kschedx.diagnosis.autoscaling.simulated import (
     describe_not_checked,
     why_scale_up_is_unknown,
@@ -119,6 +119,7 @@ class BlockedVolume(Record):
             suspects=tuple(suspects.claim_name_fields(claim)),
             about=f"volume of {claim}",
             amount=self.blocked,
+            grounds=Grounds.only(claim),
         )
 
     def _rows(self) -> Iterator[Row]:
@@ -275,6 +276,9 @@ class NewPods(Record, dict=True):
             # Workloads with equal values in these two fields are reported together.
             cause=(investigation.shared_reason, *(row.text for row in detail_rows)),
             shared_cause=(investigation.shared_cause, blockers),
+            grounds=grounds.of_pending_pod(
+                investigation.shared_cause, investigation.evidence, first_pod.suspects
+            ),
         )
 
     def _others_with_same_diagnosis(self, pending: PendingPods) -> list[Target]:

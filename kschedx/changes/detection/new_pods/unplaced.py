@@ -20,7 +20,7 @@ from kschedx.changes.detection.failed_starts import start_topic
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import NewPods, count_wanted_pods
 from kschedx.changes.detection.pod_counts import format_pods_would_not
-from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.model.cluster.status.needs import NeedKind
 from kschedx.replay.simulate import kubelet
@@ -111,7 +111,11 @@ def _pods_with_node_name(new_pods: NewPods) -> Iterator[RiskOrigin]:
             prefix = "" if target.is_bare_pod else "a pod of "
             headline = f"{prefix}{target.shown_name} would not start on the node that it names"
             field = suspects.in_pod("nodeName")
-            origin = RiskOrigin(target.shown_name, headline, why, tuple(rows), suspects=(field,))
+            # A kubelet judges the whole pod, but a missing node is missing for any pod.
+            grounds = Grounds((live.node,), is_complete=live.node not in nodes)
+            origin = RiskOrigin(
+                target.shown_name, headline, why, tuple(rows), suspects=(field,), grounds=grounds
+            )
             yield replace(origin, facts=WrongNodeName(applied, target, live))
             break  # one pod stands for its workload
 

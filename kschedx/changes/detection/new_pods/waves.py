@@ -15,7 +15,7 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import KINDS_WITH_PODS
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ClaimBeforePods, NeedsLaterWave
-from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.input.files.hooks import SYNC_WAVE
 from kschedx.input.files.manifests import Manifests
@@ -146,6 +146,7 @@ def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obst
         f"it stays Pending until its first pod is created in wave {wave_of_pods}",
         (_WAVE_ORDER_ROW,),
         facts=ClaimBeforePods(wave_of_pods),
+        grounds=Grounds.only(wave_of_pods),
         about="sync wave",
     )
     yield RiskTopic.UNUSABLE_CLAIM, origin
@@ -170,6 +171,7 @@ def _early_workload_obstacle(
         f"{_wave_number(manifests, needed)}",
         (_WAVE_ORDER_ROW,),
         facts=NeedsLaterWave(needed, wave_of_pods),
+        grounds=Grounds.only(needed, _wave_number(manifests, needed)),
         suspects=tuple(suspects.claim_name_fields(needed.name)) if is_claim else (),
         about="sync wave",
     )

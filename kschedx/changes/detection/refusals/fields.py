@@ -12,7 +12,7 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import KINDS_WITH_PODS, Target
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ApplyConflict
-from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
 from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import BY_NAME
@@ -81,4 +81,5 @@ def apply_conflict_origin(target: Target) -> RiskOrigin:
         label,
         facts=ApplyConflict(target),
         suspects=suspects.fields_at(*fields),
+        grounds=Grounds.only(*fields, scaling.limits.scaler if scaling else None),
     )

@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
-from kschedx.changes.detection import suspects
+from kschedx.changes.detection import grounds, suspects
 from kschedx.changes.detection.facts import RefusedChange, UnknownKubernetesVersion, UnservedKind
 from kschedx.changes.detection.refusals.fields import (
     apply_conflict_origin,
@@ -18,7 +18,7 @@ from kschedx.changes.detection.refusals.fields import (
     refused_fields,
     unserved_manifests,
 )
-from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Obstacle, RiskTopic
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.validation import InvalidField
@@ -81,7 +81,14 @@ def _refusal_origin(name: ObjectName, invalid: InvalidField, verb: str = "would"
     """Return the report that the API server "would" or "may" refuse an object for one field."""
     headline = f"the API server {verb} refuse {name}"
     fields = suspects.fields_for_invalid(invalid)
-    return RiskOrigin(name, headline, invalid.message, suspects=fields, about=invalid.field)
+    return RiskOrigin(
+        name,
+        headline,
+        invalid.message,
+        suspects=fields,
+        about=invalid.field,
+        grounds=grounds.of_invalid_field(invalid),
+    )
 
 
 def _not_served_origin(name: ObjectName, refused: InvalidField, plan: ApplyPlan) -> RiskOrigin:
@@ -91,6 +98,9 @@ def _not_served_origin(name: ObjectName, refused: InvalidField, plan: ApplyPlan)
     (correction,) = refused.remedy.values
     field, _ = correction
     origin = replace(
-        _refusal_origin(name, refused), suspects=suspects.fields_at(field), cause=(refused.why,)
+        _refusal_origin(name, refused),
+        suspects=suspects.fields_at(field),
+        cause=(refused.why,),
+        grounds=Grounds.only(manifest.api_version, manifest.kind),
     )
     return replace(origin, facts=UnservedKind(refused, manifest))

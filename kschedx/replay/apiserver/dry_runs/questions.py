@@ -274,6 +274,7 @@ def with_dry_run_answer(
         doubt = f'it refuses a variable that may still be filled in: "{reply.message}"'
     elif refusal:
         invalid = InvalidField("", refusal, fault=ValidationFault.VALUE)
+        result = replace(result, server_message=reply.message)
         return replace(write, validation=write.validation.with_problems([invalid]), dry_run=result)
     return replace(write, dry_run=replace(result, doubt=doubt))
 
@@ -315,6 +316,7 @@ def _with_pod_result(
     return replace(
         result,
         pod_refusal=refusal,
+        server_message=reply.message if refusal else "",
         doubt=doubt,
         pod_codes=replayed_codes(reply),
         is_pod_untested=not (refusal or doubt),

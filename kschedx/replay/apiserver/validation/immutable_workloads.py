@@ -59,7 +59,9 @@ def immutable_in_workload(
     if pod_fields:
         why = f"of a {before.kind_name} cannot change its {join_names(sorted(pod_fields))}"
         remedy = RefusalAdvice(f"Give the {before.kind_name} another name, or delete it first")
-        yield InvalidField("spec.template", why, remedy, needs_recreation=True)
+        yield InvalidField(
+            "spec.template", why, remedy, needs_recreation=True, changed_parts=frozenset(pod_fields)
+        )
 
     first_by_field: dict[str, FieldChange] = {}
     for change in refused:
@@ -146,8 +148,9 @@ def immutable_in_pod(proposal: Proposal, release: Release) -> Iterator[InvalidFi
     }
     if pod_fields:
         why = f"of a pod cannot change its {join_names(sorted(pod_fields))}"
+        remedy = RefusalAdvice("Delete the pod first")
         yield InvalidField(
-            "spec", why, RefusalAdvice("Delete the pod first"), needs_recreation=True
+            "spec", why, remedy, needs_recreation=True, changed_parts=frozenset(pod_fields)
         )
 
 

@@ -1,0 +1,109 @@
+"""Decides whether an error of the new manifests is the same as one of the base.
+
+To take a new error for an inherited one would let a broken change pass. The words of two findings
+cannot decide that, because they may omit the amount that has changed. So this compares their
+`Grounds`, and the values that the two versions of the manifests have in the fields concerned.
+"""
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from kschedx.base.record import Record
+from kschedx.changes.deploy.manifests.plan import ApplyPlan
+from kschedx.changes.verdicts.origin import SuspectField
+from kschedx.changes.verdicts.risk import RiskTopic
+from kschedx.findings.findings import Finding
+from kschedx.input.files.manifests import Manifests
+from kschedx.model.snapshot.field_path import FieldPath, Where
+
+_CONTENT: Final = frozenset({"image", "command", "args", "env", "envFrom", "labels", "annotations"})
+"""The fields that ordinary changes touch. They count only for an error that names them."""
+_SIZE: Final = frozenset({"replicas", "resources"})
+"""Further such fields, unless the error is that pods are not created or scheduled."""
+_POLICY_KINDS: Final = frozenset(
+    {"LimitRange", "PriorityClass", "ResourceQuota", "RuntimeClass", "StorageClass"}
+    | {"ClusterQueue", "LocalQueue", "Queue", "ResourceFlavor"}
+)
+"""The kinds whose objects set the rules for others."""
+
+
+class ErrorComparison(Record):
+    """Compares the errors of two versions of the manifests, which were checked in one cluster."""
+
+    base: ApplyPlan
+    plan: ApplyPlan
+
+    def is_same_error(self, old: Finding, new: Finding) -> bool:
+        """Return whether `new` has the rule, the amount and the cause of the base's `old`."""
+        return (old.key, old.amount) == (new.key, new.amount) and self.has_same_cause(old, new)
+
+    def has_same_cause(self, old: Finding, new: Finding) -> bool:
+        """Return whether both are about one object, and have the same cause, under any rule."""
+        if (old.object, old.grounds) != (new.object, new.grounds):
+            return False
+        if not (old.object.parts in self.base.manifests.documents or old.grounds.is_complete):
+            return False  # nothing shows that it is unchanged
+        return list(_inputs_of(old, self.base)) == list(_inputs_of(old, self.plan))
+
+
+def _inputs_of(error: Finding, plan: ApplyPlan) -> Iterator[object]:
+    """Yield the parts of an apply that the error depends on, or may depend on."""
+    manifests = plan.manifests
+    grounds = error.grounds
+    ignored = _CONTENT if error.topic.prevents_scheduling else _CONTENT | _SIZE
+    for field in grounds.fields or (() if grounds.is_complete else error.suspects):
+        values = _values_of(field, error, manifests)
+        yield [_without(ignored, value) for value in values if value is not None]  # null is unset
+    if grounds.is_complete:
+        return
+
+    # With --dry-run=server, only the server's message says what it objects to.
+    write = plan.sync.writes.get(error.object)
+    yield write.dry_run.server_message if write else ""
+
+    # A change of the pod template does not make the refusal of another field another one.
+    is_in_template = any("template" in field.path for field in grounds.fields)
+    if error.topic is RiskTopic.IMMUTABLE_FIELD and not is_in_template:
+        ignored |= {"template"}
+    yield {
+        (kind, namespace, name): _without(ignored, manifest.value)
+        for (kind, namespace, name), manifest in manifests.documents.items()
+        if (kind, namespace, name) == error.object.parts or manifest.kind in _POLICY_KINDS
+    }
+
+
+def _values_of(field: SuspectField, error: Finding, manifests: Manifests) -> Iterator[Any]:
+    """Yield each value that the manifests have in a field of the error."""
+    name = field.object or error.object
+    if manifest := manifests.documents.get(name.parts):
+        for path in field.paths_in(name.kind):
+            yield from _values_at(manifest.value, path)
+
+
+def _values_at(value: Any, path: FieldPath) -> Iterator[Any]:
+    """Yield the values at a path. There can be several, as a list needs no index."""
+    if not path:
+        yield value
+        return
+    step, rest = path[0], path[1:]
+    if isinstance(value, list):
+        for index, item in enumerate(value):
+            if not isinstance(step, int):
+                yield from _values_at(item, path)
+            elif step == index:
+                yield from _values_at(item, rest)
+    elif isinstance(step, Where):
+        if step.value in map(str, _values_at(value, step.path)):
+            yield from _values_at(value, rest)
+    elif isinstance(value, dict) and step in value:
+        yield from _values_at(value[step], rest)
+
+
+def _without(keys: frozenset[str], value: Any) -> Any:
+    """Return a copy of a value that lacks these keys at any depth."""
+    if isinstance(value, dict):
+        kept = {key: _without(keys, item) for key, item in value.items() if key not in keys}
+        if kept.get("metadata") == {}:  # it was only there to hold labels or annotations
+            del kept["metadata"]
+        return kept
+    return [_without(keys, item) for item in value] if isinstance(value, list) else value
