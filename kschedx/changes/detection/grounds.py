@@ -44,6 +44,8 @@ _PLACEMENT: Final = (
 
 def of_invalid_field(invalid: InvalidField) -> Grounds:
     """Return the grounds on which the API server refuses a field."""
+    if invalid.old_and_new:  # these are the stored forms, in which "" may be the same as unset
+        return Grounds.only(invalid.path, *invalid.old_and_new)
     correction = invalid.remedy.values if invalid.remedy else ()
     return Grounds(
         (invalid.field, invalid.path, invalid.fault, invalid.changed_parts, correction),

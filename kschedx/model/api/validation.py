@@ -91,6 +91,8 @@ class InvalidField(Record):
     """Whether the value can be removed without changing the object's meaning, like a duplicate."""
     changed_parts: frozenset[str] = frozenset()
     """If `field` is an immutable pod template or pod spec, what changes in it, such as "image"."""
+    old_and_new: tuple[str, ...] = ()
+    """The two values of an immutable field, as `why` quotes them; empty if it quotes none."""
 
     @property
     def has_workaround(self) -> bool:
@@ -122,12 +124,15 @@ class InvalidField(Record):
         The message quotes the old and the new value, unless they may be secret or contain maps.
         """
         secret_prefix = _secret_prefix(path)
-        values = f" from {show_field_value(old)} to {show_field_value(new)}"
+        shown: tuple[str, ...] = show_field_value(old), show_field_value(new)
         if secret_prefix or _contains_map(old) or _contains_map(new):
             path = secret_prefix or path
-            values = ""
+            shown = ()
+        values = f" from {' to '.join(shown)}" if shown else ""
         field = ".".join(path[:2])  # such as "spec.selector"
-        return cls(field, IMMUTABLE + values, remedy, path, needs_recreation=True)
+        return cls(
+            field, IMMUTABLE + values, remedy, path, needs_recreation=True, old_and_new=shown
+        )
 
 
 def format_path(path: Iterable[str | int]) -> str:
