@@ -16,8 +16,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import HookBeforeClaim
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.origin import Grounds
+from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic, origin_of, with_origin_fields
 from kschedx.input.files.hooks import Hook
 from kschedx.model.api.storage import PersistentVolumeClaim
