@@ -57,13 +57,13 @@ def serve_far_away(bench: Bench, cluster: Iterable[Raw], *, add_ons: bool) -> No
     """
     served = serve(bench, cluster)
     for kind in kinds.ALL if add_ons else ():
-        if kind.custom and kind.groups[0] not in ("scheduling.k8s.io", "metrics.k8s.io"):
+        if kind.is_custom and kind.groups[0] not in ("scheduling.k8s.io", "metrics.k8s.io"):
             served.api.create(DEFINITIONS, definition(kind))
     if add_ons:  # with a queue, the settings of Volcano and Kueue are read too
         time.sleep(10)
         for kind in (kinds.BY_TYPE[Queue], kinds.BY_TYPE[ClusterQueue]):
             queue = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {"name": "q"}}
-            served.api.create(kind.path(), queue)
+            served.api.create(kind.list_url_path(), queue)
     for suffix, seconds in (("near", 0), ("far", DELAY_SECONDS)):
         port = bench.servers.enter_context(slow_link(urlsplit(served.server).port or 0, seconds))
         path = bench.folder / f"{'add-ons' if add_ons else 'plain'}.{suffix}"

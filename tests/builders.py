@@ -107,7 +107,7 @@ def budget(
 
 def snapshot(*objects: Object, complete: bool = True) -> Snapshot:
     """All that the cluster holds."""
-    return replace(Snapshot(complete=complete).with_objects(objects), read_in=None)
+    return replace(Snapshot(complete=complete).with_objects(objects), namespaces_read=None)
 
 
 def cluster(*objects: Object, accounting: Accounting | None = None) -> ClusterView:
@@ -131,8 +131,8 @@ def rejections(rule: FilterPlugin, waiting: Pod, view: ClusterView) -> dict[str,
     prepared = rule.prepare(view.view(waiting), view)
     if prepared.skip:
         return {}
-    if prepared.rejects:
-        return dict.fromkeys(view.nodes, prepared.rejects)
+    if prepared.rejection_causes:
+        return dict.fromkeys(view.nodes, prepared.rejection_causes)
     return {name: tuple(rule.filter(prepared.state, host)) for name, host in view.nodes.items()}
 
 

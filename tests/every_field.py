@@ -71,7 +71,7 @@ def schema() -> dict[str, Any]:
 
 def all_kinds() -> tuple[str, ...]:
     """The types of all objects that can be filled."""
-    built_in = (kind for kind in kinds.ALL if not (kind.custom or kind.only_names))
+    built_in = (kind for kind in kinds.ALL if not (kind.is_custom or kind.only_names))
     return (*map(_type_name, built_in), *NOT_READ)
 
 

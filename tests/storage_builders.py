@@ -200,8 +200,8 @@ Said = dict[str, tuple[Cause, ...]] | tuple[Cause, ...] | None
 def said(plugin: FilterPlugin, cluster: ClusterView, target: Pod) -> Said:
     """What the rule says of the pod; nodes that fit are left out."""
     prepared = plugin.prepare(PodView.of(target, cluster.accounting), cluster)
-    if prepared.rejects:
-        return prepared.rejects
+    if prepared.rejection_causes:
+        return prepared.rejection_causes
     if prepared.skip:
         return None
     found = {n: tuple(plugin.filter(prepared.state, view)) for n, view in cluster.nodes.items()}

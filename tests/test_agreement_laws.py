@@ -45,10 +45,12 @@ CLUSTERS = {
     if _HAS_WORKLOAD.search(Path(question[-1]).read_text(errors="replace"))
 }
 _DRAIN = DrainPlan(
-    DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True), fixes=False
+    DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True), with_fixes=False
 )
 # With fewer searches, a simulation can only pass more often.
-_UPGRADE = UpgradeOptions(order="worst", new_pods=False, undo=False, fixes=False)
+_UPGRADE = UpgradeOptions(
+    event_order="worst", tests_arriving_pods=False, simulates_rollback=False, with_fixes=False
+)
 
 
 def _cannot_run(item: Rollable, snapshot: Snapshot, setup: Setup) -> bool:
@@ -72,7 +74,7 @@ def _manifests(item: Rollable, snapshot: Snapshot, file: str) -> tuple[Manifests
     """Return the manifest of a stored workload, and one that restarts it."""
     kind, named = BY_TYPE[type(item)], {"name": item.name, "namespace": item.namespace}
     # Of a file that looks like a saved snapshot, only the fields of the model are kept.
-    written = snapshot.original(item) or next(
+    written = snapshot.original_document(item) or next(
         stored
         for stored in read_value(file)["items"]
         if stored["kind"] == kind.kind and named.items() <= stored["metadata"].items()
@@ -144,7 +146,7 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
 def test_no_command_passes_a_workload_in_silence_that_cannot_run(name: str) -> None:
     written = read_once([CLUSTERS[name]], complete=True)
     setup = set_up(stated=written.version)
-    snapshot = apply_server_defaults(written, setup.server)
+    snapshot = apply_server_defaults(written, setup.server_release)
     failing = [
         workload for workload in rollables(snapshot) if _cannot_run(workload, snapshot, setup)
     ]

@@ -157,7 +157,7 @@ def count_placed(cluster):
     while len(placed) != before:
         before = len(placed)
         for each in (each for each in waiting if each.key not in placed):
-            if winners := scheduler.attempt(each, cluster).winners:
+            if winners := scheduler.attempt(each, cluster).best_nodes:
                 cluster = scheduler.bind(each, cluster, winners[0])
                 placed.add(each.key)
     return len(placed)

@@ -70,13 +70,17 @@ def ignores_correction(candidate: Fix, problem: Problem, others: Sequence[Fix]) 
         return False
     # The workload has run without the privileges that its last revision asks for.
     has_new_privileges = problem.culprit is not None and problem.culprit.is_own_revision
-    has_new_privileges |= problem.is_foreseen and any(each.parts for each in problem.obstacles[:1])
+    has_new_privileges |= problem.is_predicted and any(
+        each.blamed_template_parts for each in problem.obstacles[:1]
+    )
     if LowerSecurityLevel.code in candidate.codes and has_new_privileges:
         return True
     # Dropping an affinity accepts every value that widening it would.
     compared = others if DropNodeAffinity.code in candidate.codes else [candidate]
     accepts_excluded_value = any(WidenNodeAffinity.code in other.codes for other in compared)
-    adds_labelled_node = any(isinstance(edit, AddNode) and edit.labels for edit in candidate.edits)
+    adds_labelled_node = any(
+        isinstance(edit, AddNode) and edit.changed_labels for edit in candidate.edits
+    )
     for other in others:
         if _tolerates_deliberate_taint(other.edits[0], problem):
             continue
@@ -89,7 +93,7 @@ def ignores_correction(candidate: Fix, problem: Problem, others: Sequence[Fix]) 
         if _works_with_labels_alone(other) and (
             other.trial.other_placed_count
             or accepts_excluded_value
-            or (adds_labelled_node and not (other.rule or other.veto))
+            or (adds_labelled_node and not (other.rule or other.reason_to_avoid))
         ):
             return True
     return False
@@ -124,12 +128,16 @@ def gives_up_change(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> 
         # Only an alternative that costs nothing, and leaves no workload at risk, is better.
         alternatives = (other for other in working if not isinstance(other.edits[0], TakeBack))
         return any(
-            not (other.trial.price.drawbacks or other.trial.still_at_risk or any(other.losses()))
+            not (
+                other.trial.price.drawbacks
+                or other.trial.still_at_risk
+                or any(other.count_losses())
+            )
             for other in alternatives
         )
     # The API server refuses the change, but another fix may still achieve what the user meant.
     can_keep_purpose = any(
-        other.keeps_purpose and not other.trial.price.drawbacks for other in working
+        other.keeps_change_intent and not other.trial.price.drawbacks for other in working
     )
     return problem.is_refusal and can_keep_purpose and corrects_mistake(candidate)
 

@@ -36,9 +36,9 @@ def order_and_fill_card(candidates: Sequence[Fix], review: Review, shown_count: 
         fix = next((fix for fix in card[:shown_count] if not fix.trial.is_final), None)
         if fix is None:
             break
-        assessed = fix.assessed()
+        assessed = fix.with_final_trial()
         candidates = [assessed if other is fix else other for other in candidates]
-        if (assessed.trial.proof, assessed.losses()) != (fix.trial.proof, fix.losses()):
+        if (assessed.trial.proof, assessed.count_losses()) != (fix.trial.proof, fix.count_losses()):
             candidates = review.apply_rules(candidates)
 
     details = []

@@ -72,7 +72,7 @@ def deliver(fix: Fix, scope: FixScope) -> Fix:
 
 def _deliver_manual_step(fix: Fix, step: ManualStep, scope: FixScope) -> Fix:
     """Return the fix with the place where the step has to change a pod template, if it does."""
-    if not step.in_template:
+    if not step.changes_template:
         return fix.with_delivery(rows=step.diff_rows)
     at_source = direct_manual_step_to_source(step, scope)
     if at_source.step.owner:
@@ -161,7 +161,7 @@ def _without_pods_of_old_pool(fix: Fix, selector_edits: Sequence[PodEdit], scope
         return fix
     placed = tuple(key for key in fix.outcome.others_placed if key not in excluded_keys)
     verb = inflect(len(excluded_keys), "needs", "need")
-    pods = scope.pods(excluded_keys)
+    pods = scope.describe_pods(excluded_keys)
     note = Row(Label.NOTE, f"{pods} {verb} the same change to use the new nodes")
     return fix.with_trial(outcome=replace(fix.outcome, others_placed=placed)).with_rows(note)
 

@@ -33,7 +33,7 @@ class Delivery(Record):
     """Whether Helm would undo the steps, and no value of the chart is known to make them."""
     rows: tuple[Row, ...] = ()
     """What the user has to know about the steps, such as where in git to make them."""
-    also_in: tuple[str, ...] = ()
+    other_workload_names: tuple[str, ...] = ()
     """The names of the further workloads in which the steps make the same edits."""
 
     @property
@@ -54,7 +54,7 @@ class Delivery(Record):
         rows = (
             replace(
                 row,
-                text=row.without_patch or row.text,
+                text=row.text_without_patch or row.text,
                 is_detail=row.is_detail and not (row.label is Label.IN_GIT and row.lines),
             )
             for row in self.rows
@@ -69,5 +69,5 @@ class Delivery(Record):
             steps=tuple(step for each in deliveries for step in each.steps),
             diffs=tuple(diff for each in deliveries for diff in each.diffs),
             rows=tuple(dict.fromkeys(row for each in deliveries for row in each.rows)),
-            also_in=tuple(name for name, _ in others),
+            other_workload_names=tuple(name for name, _ in others),
         )

@@ -85,17 +85,17 @@ class Fix(Record):
     # What the fix is for.
     source_step: ManualStep | None = None
     """The manual step that the first edits carry out, whose text then describes them; or None."""
-    stated_kind: RemedyKind | None = None
+    remedy_kind_override: RemedyKind | None = None
     """The kind of the fix, if it depends on the pod or the cluster; None if the edits decide it."""
     other_workload: Owner | None = None
     """The edited workload, if it is part of the user's change but is not the workload at risk."""
     repairs_cause: bool = False
     """Whether the fix repairs the proved cause, even if no simulation can show that."""
-    keeps_purpose: bool = False
+    keeps_change_intent: bool = False
     """Whether the fix lets a faulty change do what its author meant, instead of undoing it."""
 
     # Its place in the answer.
-    veto: str = ""
+    reason_to_avoid: str = ""
     """The reason not to make the fix, which is shown after "Do not"; usually empty."""
     rule: str = ""
     """The rule by which only --details shows the fix, such as "no-place"; else empty."""
@@ -110,18 +110,18 @@ class Fix(Record):
     @classmethod
     def of_manual_step(cls, step: ManualStep) -> Self:
         """Return a fix for a step that cannot be simulated, such as installing a driver."""
-        if step.command.lacks_name or step.confirm.lacks_name:
+        if step.command.lacks_name or step.confirm_command.lacks_name:
             # The commands lack the name of an object, and so cannot be run.
-            step = replace(step, command=NO_COMMAND, confirm=NO_COMMAND)
+            step = replace(step, command=NO_COMMAND, confirm_command=NO_COMMAND)
         if step.loses_data:
             # Users paste commands, so no printed command may delete data.
             notes = *step.notes, LOSES_DATA
-            step = replace(step, command=NO_COMMAND, until="", deleted_pods=(), notes=notes)
+            step = replace(step, command=NO_COMMAND, until_clause="", deleted_pods=(), notes=notes)
         return cls(
             (step,),
             Delivery(step.all_instructions, diffs=(step.diff,) if step.diff else ()),
             Trial(Proof.UNTESTED),
-            repairs_cause=step.removes_cause,
+            repairs_cause=step.counts_as_solution,
             relation=Relation.FOLLOW_UP if step.is_follow_up else Relation.ALTERNATIVE,
         )
 
@@ -134,7 +134,7 @@ class Fix(Record):
 
     @property
     def remedy_kind(self) -> RemedyKind:
-        return self.stated_kind or remedy_kind_of(self.edits)
+        return self.remedy_kind_override or remedy_kind_of(self.edits)
 
     @property
     def cost(self) -> Cost:
@@ -158,7 +158,7 @@ class Fix(Record):
     @property
     def needs_consent(self) -> bool:
         """Whether the fix changes or evicts something that the workload's owner does not own."""
-        return bool(self.trial.evicts) or any(edit.approver for edit in self.edits)
+        return bool(self.trial.evicted_pods) or any(edit.approver for edit in self.edits)
 
     # Its delivery.
 
@@ -221,14 +221,14 @@ class Fix(Record):
             return False  # the simulation shows that waiting does not end the problem
         return self.solves_problem or (self.repairs_cause and self.trial.proof is not Proof.FAILS)
 
-    def losses(self, giving_back: Collection[ObjectName] = ()) -> Losses:
+    def count_losses(self, giving_back: Collection[ObjectName] = ()) -> Losses:
         """Count the workloads that the fix harms.
 
         The workloads in `giving_back` only return room that they have taken, and are not counted.
         """
         if self.remedy_kind is RemedyKind.WAIT:
             return Losses()  # what happens anyway is not charged to a fix
-        short, down = self.trial.losses(giving_back)
+        short, down = self.trial.count_losses(giving_back)
         if not giving_back:  # otherwise, a shrunk workload is taken to be one that gives room back
             short += sum(edit.shrinks_other for edit in self.edits)
         return Losses(short, down)
@@ -244,10 +244,10 @@ class Fix(Record):
     def with_outcome(self, outcome: Outcome | None) -> Self:
         return replace(self, trial=self.trial.with_outcome(outcome))
 
-    def in_doubt(self) -> Self:
-        return replace(self, trial=self.trial.in_doubt())
+    def marked_uncertain(self) -> Self:
+        return replace(self, trial=self.trial.marked_uncertain())
 
-    def refused(self) -> Self:
+    def after_command_refused(self) -> Self:
         """Return the fix after a refusal of one of its commands, which a placeholder may cause."""
         return (
             self if self.delivery.has_placeholder else self.with_trial(proof=Proof.FAILS_AS_PRINTED)
@@ -258,16 +258,18 @@ class Fix(Record):
 
         Nodes to which the pod's volumes could not be attached are left out.
         """
-        excluded = {*self.trial.nodes, *unattachable_nodes(pod, feasible, cluster)}
-        return self.with_trial(other_nodes=tuple(name for name in feasible if name not in excluded))
+        excluded = {*self.trial.best_nodes, *unattachable_nodes(pod, feasible, cluster)}
+        return self.with_trial(
+            lower_scoring_nodes=tuple(name for name in feasible if name not in excluded)
+        )
 
-    def assessed(self) -> "Fix":
+    def with_final_trial(self) -> "Fix":
         """Return the fix with its final trial, which is too costly for any but the card's fixes."""
         return self if self.trial.is_final else self.context.assess(self).with_trial(is_final=True)
 
-    def with_veto(self, veto: str) -> Self:
+    def with_reason_to_avoid(self, veto: str) -> Self:
         """Return the fix with `veto` as the reason not to make it; unchanged if `veto` is empty."""
-        return replace(self, veto=veto) if veto else self
+        return replace(self, reason_to_avoid=veto) if veto else self
 
     # Its words.
 
@@ -297,8 +299,8 @@ class Fix(Record):
     def ask(self) -> str:
         """The people who must agree, such as "whoever runs the nodes"; empty if nobody must."""
         people = {edit.approver for edit in self.edits if edit.approver}
-        if self.trial.evicts:
-            people.add(f"the owner of {join_names(self.trial.evicts)}")
+        if self.trial.evicted_pods:
+            people.add(f"the owner of {join_names(self.trial.evicted_pods)}")
         # Someone who is asked a question is named only once, together with the question.
         people -= {edit.approver for edit in self.edits if edit.question}
         questions = {f"{edit.approver} {edit.question}" for edit in self.edits if edit.question}
@@ -353,13 +355,13 @@ class Fix(Record):
         if not self.is_simulated:
             return "not simulated"
         # A harmful fix is not printed with rows, so it has no Result row.
-        nodes = self.trial.nodes
+        nodes = self.trial.best_nodes
         return f"fits {join_names(nodes, 'or')}" if nodes else "works in a simulation"
 
     @property
     def warning(self) -> str:
         """A warning against this fix. Only destructive fixes that users may well try have one."""
-        return self.title if self.veto else ""
+        return self.title if self.reason_to_avoid else ""
 
     @property
     def sentences(self) -> tuple[str, ...]:
@@ -375,16 +377,20 @@ class Fix(Record):
     @property
     def confirm_commands(self) -> tuple[CommandLine, ...]:
         """The read-only commands with which the user can confirm the cause."""
-        return tuple(dict.fromkeys(step.confirm for step in self.steps if step.confirm))
+        return tuple(
+            dict.fromkeys(step.confirm_command for step in self.steps if step.confirm_command)
+        )
 
     @property
     def confirm_heading(self) -> str:
         """The words that introduce the read-only commands; empty if the fix itself only reads."""
-        only_reads = all(isinstance(edit, ManualStep) and not edit.changes for edit in self.edits)
+        only_reads = all(
+            isinstance(edit, ManualStep) and not edit.makes_change for edit in self.edits
+        )
         return "To confirm:" if self.confirm_commands and not only_reads else ""
 
     @property
-    def script(self) -> tuple[str, ...]:
+    def script_lines(self) -> tuple[str, ...]:
         """The lines of a shell script that makes the fix.
 
         Commands that must wait for a step without a command are commented out.

@@ -117,10 +117,13 @@ class Fixes(Record):
     @property
     def all_warnings(self) -> list[str]:
         """The warnings against all harmful fixes, including those that users rarely try."""
-        return [*self.tempting, *(f"Do not {fix.message}: {fix.veto}." for fix in self.avoid)]
+        return [
+            *self.tempting,
+            *(f"Do not {fix.message}: {fix.reason_to_avoid}." for fix in self.avoid),
+        ]
 
     @property
-    def why_none(self) -> str:
+    def no_fix_sentence(self) -> str:
         """The sentence that tells the user that no fix was found, and why."""
         if self.avoid:
             return "kschedx found no safe fix."

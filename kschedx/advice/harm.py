@@ -287,9 +287,9 @@ def _overhead_veto(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Itera
 
 def _pod_affinity_veto(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     """Forbid dropping a pod affinity if the pods that would satisfy it are only Pending."""
-    if edit.anti:
+    if edit.is_anti_affinity:
         return  # an anti-affinity needs no other pod
-    partners = cluster.waiting_partners(cluster.view(pod))
+    partners = cluster.pending_affinity_targets(cluster.view(pod))
     if partners:
         waits = inflect(len(partners), "waits", "wait")
         yield f"{join_names(partners)} should run beside it, and only {waits} for a node"
@@ -313,12 +313,14 @@ def _has_ready_replica_like_edited_pod(edit: PodEdit, pod: Pod, cluster: Cluster
 
     def images_and_node_rules(spec: PodSpec) -> object:
         images = [container.image for container in (*spec.init_containers, *spec.containers)]
-        return images, spec.node_selector, spec.required_nodes
+        return images, spec.node_selector, spec.required_node_affinity
 
     workload = template_owner(pod, cluster.snapshot)
     after_edit = images_and_node_rules(edit.apply_to_pod(pod).spec)
-    # `as_read` is the cluster before any simulation. Only its pods have really been Ready.
-    replicas = pods_of(cluster.snapshot.as_read or cluster.snapshot, workload) if workload else ()
+    # `before_changes` is the cluster before any simulation. Only its pods have really been Ready.
+    replicas = (
+        pods_of(cluster.snapshot.before_changes or cluster.snapshot, workload) if workload else ()
+    )
     has_images = all(container.image for container in pod.spec.containers)
     return has_images and any(
         replica.ready and images_and_node_rules(replica.spec) == after_edit for replica in replicas
@@ -354,7 +356,7 @@ def _deletion_veto(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator
 
 
 def _deletion_price(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    pods = [view.pod for key in edit.pods if (view := cluster.find(key)) is not None]
+    pods = [view.pod for key in edit.pods if (view := cluster.find_pod(key)) is not None]
     budgets = cluster.snapshot.all(PodDisruptionBudget)
     for key in sorted(BudgetIndex(budgets).pods_by_budget(pods)):
         if not budgets[key].status.disruptions_allowed:
@@ -381,7 +383,7 @@ def _scale_down_veto(edit: ScaleDown, pod: Pod, cluster: ClusterView) -> Iterato
 
 def _fewer_replicas_veto(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     operated = operator_of_pod(pod, cluster.snapshot)
-    if operated is not None and not operated.owner_kind.scales_down:
+    if operated is not None and not operated.owner_kind.can_scale_down:
         yield f"the operator of {operated} refuses to scale down, and then applies no other change"
     owner = template_owner(pod, cluster.snapshot)
     if owner is None or owner.claim_retention is None:
@@ -417,9 +419,9 @@ def _empty_volume_veto(
 
 
 def _new_claim_veto(edit: RecreateClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    if edit.deletes_volume and not edit.unused:
+    if edit.deletes_volume and not edit.is_volume_empty:
         yield f"the data of {edit.claim} would be lost"
-    elif not edit.unused:
+    elif not edit.is_volume_empty:
         yield f"the new volume of {edit.claim} would be empty"
 
 
@@ -430,7 +432,7 @@ def is_deep_cut(edit: Edit) -> TypeGuard[LowerAmount]:
     giving up what is not used, nor keeping a part of an increase.
     """
     if isinstance(edit, LowerRequest) and (
-        edit.takes_nothing_away or edit.is_unused or edit.keeps_part_of_increase
+        edit.takes_nothing_away or edit.is_backed_by_usage or edit.keeps_part_of_increase
     ):
         return False
     return isinstance(edit, LowerRequest | LowerPodRequest) and edit.after * 2 < edit.before

@@ -32,10 +32,16 @@ def with_repetitions(ordered: Sequence[Fix], problem: Problem) -> list[Fix]:
         repetition = _find_repetition(candidate, problem, could_be_lasting_fix=could_be_lasting_fix)
         fix = candidate.with_trial(repetition=repetition)
         # The lasting fix gets onto the card, and so is assessed like the others there.
-        if could_be_lasting_fix and fix.trial.lasts and (final := fix.assessed()).solves_problem:
+        if (
+            could_be_lasting_fix
+            and fix.trial.is_lasting
+            and (final := fix.with_final_trial()).solves_problem
+        ):
             fix = replace(final, relation=Relation.LASTING)
         tested.append(fix)
-        needs_lasting_fix = tested[0].trial.lasts is False and not any(map(_is_lasting, tested))
+        needs_lasting_fix = tested[0].trial.is_lasting is False and not any(
+            map(_is_lasting, tested)
+        )
     return _put_lasting_fix_on_card(tested, problem)
 
 
@@ -59,22 +65,26 @@ def _find_repetition(
         is_on_card and MovePod.code in candidate.codes
     )
     # Pods that get their room by preemption may do so again in each rollout.
-    may_evict_again = is_on_card and bool(candidate.trial.evicts)
+    may_evict_again = is_on_card and bool(candidate.trial.evicted_pods)
     is_worth_repeating = can_prove_lasting or is_temporary or may_evict_again
     repetition = None
     if is_worth_repeating and candidate.solves_problem and candidate.outcome:
         # The block ends early, without a result, if the simulation uses up its share of the work.
         with Allowance(SearchKind.ROLLOUT_OF_FIX):
             repetition = candidate.context.repeat(candidate)
-    if repetition and not repetition.lasts:
+    if repetition and not repetition.is_lasting:
         # A fix that was only tested for its evictions may get stuck for a reason that is new.
         is_relapse = can_prove_lasting or is_temporary or _is_stuck_rollout_a_relapse(problem)
-        if is_relapse or repetition.evicted:
+        if is_relapse or repetition.evicted_workloads:
             return repetition
     # The search for the fix may already have seen that the next rollout would stop.
     if candidate.outcome and (stop := candidate.outcome.next_rollout):
         is_relapse = can_prove_lasting or _is_stuck_rollout_a_relapse(problem)
-        return Repetition(Occasion.ROLLOUT, lasts=False, stop=stop) if is_relapse else None
+        return (
+            Repetition(Occasion.ROLLOUT, is_lasting=False, next_rollout_stop=stop)
+            if is_relapse
+            else None
+        )
     return repetition if can_prove_lasting else None
 
 

@@ -6,7 +6,7 @@ the culprit, which is the recent change that is to blame. For example, if a new 
 the problem, undoing it comes before adding nodes.
 
 A culprit consists of "suspects", which are single changes. A suspect `is_own` if it is a change of
-the pod's own workload, and has a `revision` if it is a past rollout. `problem.asked_priority` is
+the pod's own workload, and has a `earlier_revision` if it is a past rollout. `problem.asked_priority` is
 the edit that `kschedx preempt` has found or was asked about, and None for other commands.
 """
 
@@ -59,13 +59,18 @@ def _prefers_undoing_template(fix: Fix, other: Fix, problem: Problem) -> bool:
     """If the pod's new template is to blame, undoing it comes before changing nodes or others."""
     suspect = problem.culprit.sole_suspect if problem.culprit else None
     undoes_revision = (
-        suspect and suspect.is_own and suspect.revision and takes_back_culprit(fix, problem)
+        suspect
+        and suspect.is_own_workload
+        and suspect.earlier_revision
+        and takes_back_culprit(fix, problem)
     )
     undoes_planned_change = all(_touches_only_changed_fields(edit, problem) for edit in fix.edits)
     if not (undoes_revision or undoes_planned_change):
         return False
     changes_nodes = any(isinstance(edit, NodeEdit | LabelNodes) for edit in other.edits)
-    disturbs_other_pods = other.remedy_kind.side is Side.NEIGHBOURS or bool(other.trial.evicts)
+    disturbs_other_pods = other.remedy_kind.side is Side.NEIGHBOURS or bool(
+        other.trial.evicted_pods
+    )
     return disturbs_other_pods or changes_nodes or other.remedy_kind in _BUYS_MACHINES
 
 
@@ -113,14 +118,15 @@ def _prefers_strategy(fix: Fix, other: Fix, problem: Problem) -> bool:
     if RaiseQuota.code in (*fix.codes, *other.codes):
         return set(fix.codes) == {RaiseQuota.code} and other.remedy_kind is RemedyKind.STRATEGY
     only_changes_strategy = (
-        all(edit.changes_strategy for edit in fix.edits) and not fix.losses().short
+        all(edit.changes_strategy for edit in fix.edits)
+        and not fix.count_losses().short_workload_count
     )
     return problem.waits_for_old_pods and only_changes_strategy
 
 
 def _prefers_keeping_workload_intact(fix: Fix, other: Fix, problem: Problem) -> bool:
     """If another object is to blame, giving up a request, a replica or a rule comes last."""
-    is_victim = problem.culprit is not None and not problem.culprit.is_own
+    is_victim = problem.culprit is not None and not problem.culprit.includes_own_workload
     return is_victim and _takes_from_workload(other) and not _takes_from_workload(fix)
 
 
@@ -160,8 +166,12 @@ def sort_key(candidate: Fix, problem: Problem) -> tuple[float, ...]:
     # more input for kschedx comes after all of them.
     progress = -1 if candidate.asks_for_more_input else candidate.trial.placed_count or 0
     goal = (0, 0) if candidate.counts_as_solution else (1, -progress)
-    edit_count = len(candidate.edits) + len(candidate.delivery.also_in)
-    size = edit_count, len(candidate.trial.evicts), sum(edit.size for edit in candidate.edits)
+    edit_count = len(candidate.edits) + len(candidate.delivery.other_workload_names)
+    size = (
+        edit_count,
+        len(candidate.trial.evicted_pods),
+        sum(edit.change_size for edit in candidate.edits),
+    )
     return *goal, *losses_of(candidate, problem), candidate.remedy_kind, *size
 
 
@@ -181,7 +191,7 @@ def restores_intent(candidate: Fix, problem: Problem) -> bool:
     only_corrects = all(isinstance(edit, CorrectValue) for edit in candidate.edits)
     is_typo = only_corrects and all(edit.corrects_misspelling for edit in candidate.edits)
     return corrects_mistake(candidate) or (
-        is_typo and problem.is_foreseen and candidate.solves_problem
+        is_typo and problem.is_predicted and candidate.solves_problem
     )
 
 
@@ -191,8 +201,8 @@ def _rank_by_user_intent(candidate: Fix, problem: Problem) -> int:
     The user of the `preempt` command asks for a priority, but not for one that only moves the
     outage to other workloads.
     """
-    is_meant = candidate.keeps_purpose and not (
-        candidate.trial.price.drawbacks or candidate.trial.evicts
+    is_meant = candidate.keeps_change_intent and not (
+        candidate.trial.price.drawbacks or candidate.trial.evicted_pods
     )
     is_asked = candidate.edits == (problem.asked_priority,)
     if is_meant or (is_asked and not passes_shortage_on(candidate, problem)):

@@ -64,7 +64,9 @@ def advise(search: FixSearch) -> Fixes:
     """Return the fixes of a problem: those for the card in their order, and then the details."""
     review = Review(FIX_RULES, search.problem)
     proposed = list(search.propose(review))
-    promising = [fix for fix in proposed if not fix.veto and review.is_worth_simulating(fix)]
+    promising = [
+        fix for fix in proposed if not fix.reason_to_avoid and review.is_worth_simulating(fix)
+    ]
     if any(obstacle.missing_object for obstacle in search.problem.obstacles[1:]):
         from kschedx.advice.trials.missing_objects import with_missing_objects  # rarely needed
 
@@ -73,12 +75,14 @@ def advise(search: FixSearch) -> Fixes:
     ordered = order_and_fill_card(accepted, review, search.shown_count)
     if search.shows_details:
         # A search simulates one order of events, and so may have missed some victims.
-        ordered = [fix.assessed() if fix.rule and _may_evict(fix) else fix for fix in ordered]
+        ordered = [
+            fix.with_final_trial() if fix.rule and _may_evict(fix) else fix for fix in ordered
+        ]
 
     # The longer search runs after the card is filled, so that --all-fixes does not change the card.
     proposed_later = list(search.propose_more(review, promising))
     accepted_later = review.apply_rules(
-        fix.context.deliver(fix) for fix in proposed_later if not fix.veto
+        fix.context.deliver(fix) for fix in proposed_later if not fix.reason_to_avoid
     )
     for candidate in sort_candidates(accepted_later, review.problem):
         ordered.append(replace(candidate, rule=LONGER_SEARCH))
@@ -86,7 +90,9 @@ def advise(search: FixSearch) -> Fixes:
 
     # One warning is enough for each combination of kinds of edits.
     harmful = {
-        candidate.codes: candidate for candidate in (*proposed, *proposed_later) if candidate.veto
+        candidate.codes: candidate
+        for candidate in (*proposed, *proposed_later)
+        if candidate.reason_to_avoid
     }
     fixes = Fixes(
         items=tuple(map(_described, ordered)),
@@ -129,4 +135,4 @@ def single_manual_fix(action: str, result: str, kind: RemedyKind = RemedyKind.CO
 
     `action` says what to do, and `result` what that should achieve.
     """
-    return advise(KnownFixes([ManualStep(action, result=result, remedy=kind)])).items[0]
+    return advise(KnownFixes([ManualStep(action, expected_result=result, remedy=kind)])).items[0]

@@ -40,27 +40,29 @@ def estimate_restart(edits: Sequence[Edit], scope: FixScope) -> RestartPrice:
     if before is None or not before.replaces_pods:
         return RestartPrice()
     after = apply_to_workload(edits, before)
-    is_edited_by_hand = any(isinstance(edit, ManualStep) and edit.in_template for edit in edits)
+    is_edited_by_hand = any(
+        isinstance(edit, ManualStep) and edit.changes_template for edit in edits
+    )
     changes_template = is_edited_by_hand or after.template != before.template
     if not changes_template and not any(edit.changes_strategy for edit in edits):
         return RestartPrice()
     placed = [pod for pod in pods_of(snapshot, before) if pod.spec.node_name and not pod.terminal]
     ready = sum(pod.ready and not pod.terminating for pod in placed)
     lowest = max(0, min(ready, after.ready_pods_kept(ready, ordinal_of(scope.pod))))
-    name = scope.name(f"{before.namespace}/{before.name}")
-    dip = Dip(name, ready, lowest, has_more=before.desired_pods > ready, in_rollout=True)
+    name = scope.short_name(f"{before.namespace}/{before.name}")
+    dip = Dip(name, ready, lowest, wants_more_pods=before.desired_pods > ready, in_rollout=True)
     return RestartPrice(changes_template and bool(placed), dip if lowest < ready else None)
 
 
 def with_price(candidate: Fix, scope: FixScope) -> Fix:
     """Return the candidate with its steps, its kind, and the costs that its outcome lacks.
 
-    `scope` has the pending pod, its cluster, and the outcome without any fix (`baseline`).
+    `scope` has the pending pod, its cluster, and the outcome without any fix (`outcome_without_fix`).
     """
     pod = scope.pod
     cluster = scope.cluster
     if manual_step := candidate.manual_step:
-        if not manual_step.in_template:
+        if not manual_step.changes_template:
             return candidate
         if not manual_step.edits:
             restart = estimate_restart((manual_step,), scope)
@@ -73,12 +75,15 @@ def with_price(candidate: Fix, scope: FixScope) -> Fix:
     edits = candidate.edits
     dip = None
     if candidate.outcome:
-        dip = Dip.of(candidate.outcome, scope, scope.baseline)
+        dip = Dip.of(candidate.outcome, scope, scope.outcome_without_fix)
     elif not scope.is_new_pod or any(edit.changes_strategy for edit in edits):
         # A new template is rolled out anyway, so its dip is the fix's only if the strategy changes.
         dip = estimate_restart(edits, scope).dip
-    if scope.baseline:
-        candidate = replace(candidate, trial=candidate.trial.compared_with(scope.baseline.effects))
+    if scope.outcome_without_fix:
+        candidate = replace(
+            candidate,
+            trial=candidate.trial.with_baseline_effects(scope.outcome_without_fix.effects),
+        )
     price = candidate.trial.price
     edit_drawbacks = (text for edit in edits for text in edit.drawbacks(pod))
     drawbacks = *price.drawbacks, *prices_of(edits, pod, cluster), *edit_drawbacks
@@ -88,8 +93,8 @@ def with_price(candidate: Fix, scope: FixScope) -> Fix:
         drawbacks=tuple(dict.fromkeys(drawbacks)),
         own_losses=Losses(int(leaves_data), int(may_stop_serving(edits, pod, cluster))),
     )
-    kind = candidate.stated_kind or remedy_kind_in_cluster(edits, cluster)
+    kind = candidate.remedy_kind_override or remedy_kind_in_cluster(edits, cluster)
     return replace(
         candidate.with_steps(candidate.steps or steps_for_edits(edits, pod, cluster)),
-        stated_kind=refine_kind_by_pools(kind, edits, scope),
+        remedy_kind_override=refine_kind_by_pools(kind, edits, scope),
     )

@@ -87,7 +87,7 @@ class Problem(Record, kw_only=True):
     """Whether a rollout or a drain has led to the problem, so that the next one can test a fix."""
 
     @property
-    def is_foreseen(self) -> bool:
+    def is_predicted(self) -> bool:
         """Whether the problem has not happened yet, so that nobody can look at the pod or wait."""
         return self.change is not None
 
@@ -132,6 +132,6 @@ class Problem(Record, kw_only=True):
         """
         suspects = self.culprit.suspects if self.culprit else ()
         for suspect in suspects:
-            if suspect.is_own and suspect.revision:
-                return template_of_revision(suspect.revision)
+            if suspect.is_own_workload and suspect.earlier_revision:
+                return template_of_revision(suspect.earlier_revision)
         return self.template_before_change

@@ -30,11 +30,11 @@ class Repetition(Record):
     """The result of simulating the next rollout, drain or return of pods after a fix."""
 
     occasion: Occasion
-    lasts: bool
+    is_lasting: bool
     """Whether the problem stays away, without harm to another workload."""
-    stop: Stop | None = None
+    next_rollout_stop: Stop | None = None
     """What stops the next rollout; None if no rollout gets stuck."""
-    evicted: tuple[ObjectName, ...] = ()
+    evicted_workloads: tuple[ObjectName, ...] = ()
     """The other workloads that lose pods to a next rollout which completes, the worst hit first."""
     budgets: tuple[str, ...] = ()
     """The PodDisruptionBudgets that block the next drain.
@@ -62,8 +62,8 @@ def lasts_rows(repetition: Repetition | None, outcome: Outcome | None) -> Iterat
 
     Otherwise, if a later rollout would stop for a reason that is new, yield a note for --details.
     """
-    if repetition and not repetition.lasts:
-        yield Row(Label.LASTS, f"no: {_describe_relapse(repetition)}", is_computed=True)
+    if repetition and not repetition.is_lasting:
+        yield Row(Label.LASTS, f"no: {_describe_relapse(repetition)}", is_from_simulation=True)
     elif outcome and (stop := outcome.next_rollout):
         obstacle = describe_stop(stop, "its first pod")
         yield Row(Label.NOTE, f"a later rollout would stop: {obstacle}", is_detail=True)
@@ -73,13 +73,15 @@ def _describe_relapse(repetition: Repetition) -> str:
     """Return a clause that says how the problem comes back."""
     if repetition.occasion is Occasion.RELEASE:
         return "once its pods are back, they preempt others again, which then stay Pending"
-    if repetition.stop is not None:
+    if repetition.next_rollout_stop is not None:
         gets = "gets" if repetition.is_certain else "can get"
-        fate = _NEW_POD_FATES[repetition.stop.code]
-        return f"the next rollout {gets} stuck, because a new {repetition.stop.noun} {fate}"
-    if repetition.evicted:
+        fate = _NEW_POD_FATES[repetition.next_rollout_stop.code]
+        return f"the next rollout {gets} stuck, because a new {repetition.next_rollout_stop.blocked_object_noun} {fate}"
+    if repetition.evicted_workloads:
         evicts = "evicts" if repetition.is_certain else "can evict"
-        names = [f"{workload.namespace}/{workload.name}" for workload in repetition.evicted]
+        names = [
+            f"{workload.namespace}/{workload.name}" for workload in repetition.evicted_workloads
+        ]
         return f"the next rollout {evicts} pods of {join_few_names(names)}"
     if not repetition.budgets:
         return "the drain of its next node takes it down"

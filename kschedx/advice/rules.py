@@ -2,7 +2,7 @@
 
 A fix can work in a simulation and still be bad advice, such as buying a node when a misspelt label
 could be corrected. Each entry of `FIX_RULES` has a name, a reason for the user, and a condition
-that is true if a candidate breaks the rule. Such a candidate is dropped, or with `keeps_detail`
+that is true if a candidate breaks the rule. Such a candidate is dropped, or with `keeps_fix_in_details`
 shown only with --details. A condition named by `is_outdone` also gets the competing fixes.
 
 A fix `is_partial` if its trial shows that it does not solve the whole problem. Its `rule` is empty
@@ -90,7 +90,7 @@ def _helps_only_some(candidate: Fix, problem: Problem, others: Sequence[Fix]) ->
     if candidate.trial.still_at_risk:
         for other in working:
             is_kind_as_good = other.remedy_kind <= candidate.remedy_kind  # lower is preferred
-            if is_kind_as_good and not (other.trial.still_at_risk or any(other.losses())):
+            if is_kind_as_good and not (other.trial.still_at_risk or any(other.count_losses())):
                 return True
     # With several obstacles, what is not proved to remove them all is about the first alone.
     is_for_first_obstacle = problem.has_several_obstacles and not candidate.solves_problem
@@ -100,8 +100,8 @@ def _helps_only_some(candidate: Fix, problem: Problem, others: Sequence[Fix]) ->
 
 def _depends_on_unknown_field(candidate: Fix, problem: Problem) -> bool:
     """Return whether a field that the input lacks could keep the candidate from working."""
-    evidence = None if problem.is_foreseen else problem.evidence
-    if evidence is None or not evidence.snapshot.unknown:
+    evidence = None if problem.is_predicted else problem.evidence
+    if evidence is None or not evidence.snapshot.unknown_fields:
         return False
     return not is_certain(candidate, evidence)
 
@@ -132,7 +132,7 @@ def _repeats_correction(candidate: Fix, problem: Problem, others: Sequence[Fix])
     corrects = all(misspellings) if problem.has_several_obstacles else any(misspellings)
     if not candidate.is_simulated:
         corrects = candidate.remedy_kind in (RemedyKind.CORRECT_VALUE, RemedyKind.ROLLBACK)
-    return corrects and bool(corrections) and not candidate.keeps_purpose
+    return corrects and bool(corrections) and not candidate.keeps_change_intent
 
 
 def _repeats_patches(first: Fix, second: Fix) -> bool:
@@ -174,14 +174,14 @@ def _works_around_mistake(candidate: Fix, problem: Problem, others: Sequence[Fix
 def _provides_value(edit: Edit) -> bool:
     """Return whether the edit gives a node a label or a size that the pod asks for."""
     if isinstance(edit, AddNode):
-        return bool(edit.labels or edit.larger_resources or edit.untainted)
+        return bool(edit.changed_labels or edit.larger_resources or edit.drops_taints)
     return isinstance(edit, LabelNode | LabelNodes)
 
 
 def _only_inspects_refusal(candidate: Fix, problem: Problem) -> bool:
     """Return whether the API server refuses the change, and the candidate changes nothing."""
     step = candidate.manual_step
-    return problem.is_refusal and step is not None and not step.changes
+    return problem.is_refusal and step is not None and not step.makes_change
 
 
 def has_needless_edit(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
@@ -191,7 +191,7 @@ def has_needless_edit(candidate: Fix, problem: Problem, others: Sequence[Fix]) -
             continue
         is_subset = set(other.edits) < set(candidate.edits)
         helps_as_much = is_subset and other.solves_problem >= candidate.solves_problem
-        if helps_as_much and other.losses() <= candidate.losses():
+        if helps_as_much and other.count_losses() <= candidate.count_losses():
             return True
     return False
 
@@ -236,10 +236,12 @@ def _is_last_resort(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> 
         for other in others
         if other.solves_problem and set(other.codes) == set(candidate.codes)
     )
-    is_avoidable = any(not (other.rule or other.losses().short) for other in same_remedies)
+    is_avoidable = any(
+        not (other.rule or other.count_losses().short_workload_count) for other in same_remedies
+    )
     excused_count = 0 if is_avoidable else candidate.trial.price.short_anyway
     return (
-        losses.short > excused_count
+        losses.short_workload_count > excused_count
         or (kind is RemedyKind.LOSE_DATA and not candidate.repairs_cause)
         or (is_doubtful and any(losses))
     )
@@ -301,103 +303,103 @@ FIX_RULES: Final = (
         "priority-not-called-for",
         "It takes room from other workloads, which have as much claim to it as this pod.",
         raises_priority_without_reason,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     FixRule(
         "priority-moves-outage",
         "It leaves a workload short that is not to blame, or stops the one to blame for good.",
         priority_moves_outage,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "priority-outbids",
         "It needs a new class only to outbid that of its victims, and the pod was not preempted.",
         outbids_class_of_victims,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "reserved-nodes",
         "It uses nodes that are reserved for others.",
         is_outdone=called_for.uses_reserved_nodes,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     FixRule(
         "request-can-be-met",
         "It cuts a request by more than a quarter, although a node could hold all or most of it.",
         is_outdone=cuts_request_that_can_be_met,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "rule-can-be-met",
         "It drops a selector or an affinity that is not new, and that a node matches.",
         drops_rule_that_a_node_meets,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "stops-another-workload",
         "It stops another workload, or shrinks one that is critical or did not take the room.",
         stops_other_workload,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "correction-works",
         "It buys a machine or drops a rule, although a name, label or toleration can be corrected.",
         is_outdone=called_for.ignores_correction,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "pool-can-grow",
         "It sends the pod to other nodes, although a higher limit lets its own pool grow.",
         is_outdone=bypasses_pool_that_can_grow,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "label-of-other-nodes",
         "It copies a label that sets other nodes apart, although the new selector is to blame.",
         copies_label_for_new_selector,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "chain-of-moves",
         "It moves pods only to make room for other moved pods.",
         has_chain_of_moves,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "blocks-itself",
         "It buys a machine for a rollout that its own host port or volume blocks.",
         is_outdone=buys_machine_for_surge,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "limit-came-first",
         "It raises the maximum of a LimitRange for amounts that no pod of the workload has had.",
         raises_older_maximum,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     _before_simulation(
         "members-have-data",
         "It takes replicas from a StatefulSet with claims, whose growth is not to blame.",
         shrinks_stateful_set,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     FixRule(
         "gives-up-the-workload",
         "It parks the rollout, or takes the workload or its network away, although a fix works.",
         is_outdone=called_for.gives_up_workload,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     FixRule(
         "change-can-work",
         "It takes the change back, although another fix makes it work.",
         is_outdone=called_for.gives_up_change,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     FixRule(
         "waiting-is-enough",
         "The problem ends by itself.",
         called_for.is_needless_as_waiting_works,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     # These have no condition: the searches for fixes find out whether they are broken.
     DEEP_CUT,
@@ -414,7 +416,7 @@ FIX_RULES: Final = (
         "whole",
         "It helps only some pods or workloads.",
         is_outdone=_helps_only_some,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     # Law 3: the fix works as it is printed.
     _before_simulation(
@@ -437,7 +439,7 @@ FIX_RULES: Final = (
         "undone-by-helm",
         "Helm would undo a patch, and no value of the chart is known to make it.",
         lambda candidate, _: candidate.delivery.is_undone_by_helm,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     FixRule(
         "other-order",
@@ -482,11 +484,13 @@ FIX_RULES: Final = (
         "last-resort",
         "It leaves a workload short of pods, loses data, or causes downtime and may not help.",
         is_outdone=_is_last_resort,
-        keeps_detail=True,
+        keeps_fix_in_details=True,
     ),
     NO_BETTER,
     NO_PLACE,
-    FixRule(LONGER_SEARCH, "Only the longer search of --all-fixes finds it.", keeps_detail=True),
+    FixRule(
+        LONGER_SEARCH, "Only the longer search of --all-fixes finds it.", keeps_fix_in_details=True
+    ),
 )
 """All rules. The first one that a candidate breaks is given as the reason to leave it out."""
 

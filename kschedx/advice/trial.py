@@ -48,16 +48,16 @@ class Proof(enum.Enum):
             return cls.FAILS
         if outcome.reaches_goal:
             return cls.SOLVES
-        may_work = outcome.best.not_checked or outcome.best.reaches_goal
+        may_work = outcome.best_case.not_checked or outcome.best_case.reaches_goal
         return cls.UNCERTAIN if may_work else cls.PARTIAL
 
 
 class Losses(NamedTuple):
     """The numbers of workloads that a fix harms."""
 
-    short: int = 0
+    short_workload_count: int = 0
     """The number of workloads that end with too few pods, or without their data."""
-    down: int = 0
+    down_workload_count: int = 0
     """The number of workloads that have no Ready pod for a time."""
 
 
@@ -85,9 +85,9 @@ class Trial(Record):
     """By default, a search has replayed the scheduler with the edits, and found a node."""
     outcome: Outcome | None = None
     """How far the whole workload gets with the fix; None if that was not simulated."""
-    nodes: tuple[str, ...] = ()
+    best_nodes: tuple[str, ...] = ()
     """The node that the pod gets; several if the scheduler may choose any of them."""
-    other_nodes: tuple[str, ...] | None = None
+    lower_scoring_nodes: tuple[str, ...] | None = None
     """The nodes that the pod also fits, but that score lower than `nodes`; None if unknown."""
     is_estimate: bool = False
     """Whether the number of new nodes only adds up requests, as the pods are too many to replay."""
@@ -97,7 +97,7 @@ class Trial(Record):
     """What happens in the next rollout or drain after the fix; None if that was not tested."""
     risk_keys: "tuple[RiskKey, ...]" = ()
     """The keys of all risks that the user's script has with the fix."""
-    before_change: tuple[Effect, ...] | None = None
+    effects_before_change: tuple[Effect, ...] | None = None
     """What the fix's commands do to Ready pods before the user's change; None if not simulated."""
     price: Price = Price()
     is_final: bool = False
@@ -109,20 +109,20 @@ class Trial(Record):
         `outcome` is None if there is no result, as when the search has reached its work limit.
         """
         if outcome is None:
-            return self.in_doubt()
+            return self.marked_uncertain()
         return replace(
             self,
             proof=self.proof if self.proof is Proof.UNTESTED else Proof.of(outcome),
             outcome=outcome,
-            nodes=self.nodes or (outcome.nodes[:1] if outcome.placed else ()),
+            best_nodes=self.best_nodes or (outcome.nodes[:1] if outcome.placed else ()),
             is_estimate=self.is_estimate and not outcome.reaches_goal,
         )
 
-    def in_doubt(self) -> Self:
+    def marked_uncertain(self) -> Self:
         """Return the trial without its promise, as something outside it may defeat the fix."""
         return replace(self, proof=Proof.UNCERTAIN) if self.proof is Proof.SOLVES else self
 
-    def compared_with(self, without_fix: Sequence[Effect]) -> Self:
+    def with_baseline_effects(self, without_fix: Sequence[Effect]) -> Self:
         """Return the trial with `price.short_anyway`, from the effects without the fix."""
         ready_without_fix = {
             effect.workload: effect.after.min for effect in harmed_effects(without_fix)
@@ -134,9 +134,9 @@ class Trial(Record):
         return replace(self, price=replace(self.price, short_anyway=short_anyway))
 
     @property
-    def lasts(self) -> bool | None:
+    def is_lasting(self) -> bool | None:
         """Whether the problem stays away if what led to it is repeated; None if not tested."""
-        return self.repetition.lasts if self.repetition else None
+        return self.repetition.is_lasting if self.repetition else None
 
     @property
     def effects(self) -> tuple[Effect, ...]:
@@ -144,7 +144,7 @@ class Trial(Record):
         return self.outcome.effects if self.outcome else ()
 
     @property
-    def evicts(self) -> tuple[str, ...]:
+    def evicted_pods(self) -> tuple[str, ...]:
         """The pods that are evicted as a result of the fix, as "namespace/name"."""
         # `outcome.queue` is set if the workload waits for Kueue, whose admission is a dry run.
         if self.outcome is None or self.outcome.queue is not None:
@@ -154,22 +154,24 @@ class Trial(Record):
     @property
     def has_price(self) -> bool:
         """Whether the fix stops others' pods, lowers its own Ready pods, or has a drawback."""
-        stops_others = self.evicts or any(effect.is_bystander for effect in self.effects)
+        stops_others = self.evicted_pods or any(effect.is_bystander for effect in self.effects)
         return bool(stops_others or self.price.dips or self.price.drawbacks)
 
-    def losses(self, spared: Collection[ObjectName] = ()) -> Losses:
+    def count_losses(self, spared: Collection[ObjectName] = ()) -> Losses:
         """Count the workloads that the fix harms, except those in `spared`."""
         effects = [effect for effect in self.effects if effect.workload not in spared]
         # Without simulated effects, each evicted pod counts as one harmed workload.
-        short = sum(effect.is_harmed for effect in effects) if self.effects else len(self.evicts)
+        short = (
+            sum(effect.is_harmed for effect in effects) if self.effects else len(self.evicted_pods)
+        )
         if self.outcome:
             # A rollout that the fix starts and that gets stuck counts even for `spared`.
-            short += len(self.outcome.stuck_neighbours)
-        down = sum(effect.goes_down and effect.is_serious for effect in effects)
+            short += len(self.outcome.other_stuck_rollouts)
+        down = sum(effect.has_outage and effect.is_serious for effect in effects)
         price = self.price
         if not down:
-            down = sum(not dip.lowest for dip in price.dips) or price.own_losses.down
-        return Losses(short + price.displaced_count + price.own_losses.short, down)
+            down = sum(not dip.lowest for dip in price.dips) or price.own_losses.down_workload_count
+        return Losses(short + price.displaced_count + price.own_losses.short_workload_count, down)
 
     @property
     def waiting_count(self) -> int | None:

@@ -107,8 +107,8 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         saved = with_template_facts(saved, snapshot, with_messages=with_messages)
         saved = with_revisions_saved(with_unread_fields_saved(saved, snapshot), snapshot)
         saved = with_history(saved, snapshot)
-        unread_custom_kinds = frozenset(filter(_CUSTOM_KIND.fullmatch, snapshot.unread))
-        saved = replace(saved, unread=unread_custom_kinds | saved.unread)
+        unread_custom_kinds = frozenset(filter(_CUSTOM_KIND.fullmatch, snapshot.unreadable_kinds))
+        saved = replace(saved, unreadable_kinds=unread_custom_kinds | saved.unreadable_kinds)
         saved = with_short_digests(saved) if with_tables else saved
         content = encode_snapshot(saved, with_tables=with_tables)
     build_report = partial(
@@ -122,7 +122,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
             if saved.objects.get(kind.type)
         },
         complete=saved.complete,
-        unread=tuple(sorted(saved.unread)),
+        unread=tuple(sorted(saved.unreadable_kinds)),
         redacted=redact,
         tables=with_tables,
         replayed=replayed_count,
@@ -168,12 +168,12 @@ def _check_redaction(
             messages[redacted_pod.key] = (
                 GATED_MESSAGE if agreement.recorded == GATED_MESSAGE else new.message
             )
-        elif not snapshot.read(Node) and (nameless := without_names(agreement.recorded)):
+        elif not snapshot.was_read(Node) and (nameless := without_names(agreement.recorded)):
             messages[redacted_pod.key] = nameless
         elif agreement.recorded:
             dropped += 1
         on_progress("Pending pods", done, len(before.waiting))
-    replayed = len(before.waiting) if snapshot.read(Node) else 0
+    replayed = len(before.waiting) if snapshot.was_read(Node) else 0
     return messages, replayed, dropped
 
 
@@ -212,14 +212,14 @@ def _run_session(cluster: ClusterView, setup: Setup) -> _Session:
     ]
     attempts = scheduler.session(served_pods, cluster)
     try:
-        batch = scheduler.batch(cluster)
+        batch = scheduler.run_batch_session(cluster)
     except KschedxError:  # the scheduler itself fails, which the attempts show
         return _Session(attempts, ())
     groups = [batch.groups[key] for key in keys]
     outcomes = []
     for group in groups:
-        cause_codes = [cause.code for cause in group.not_admitted]
-        outcomes.append((group.phase, group.placed, cause_codes))
+        cause_codes = [cause.code for cause in group.not_admitted_causes]
+        outcomes.append((group.phase, group.placed_count, cause_codes))
     return _Session(attempts, outcomes)
 
 
@@ -232,12 +232,14 @@ def _differences(
     """
     if bool(old.error) != bool(new.error):
         yield "error"
-    if _comparable_verdict(old.held) != _comparable_verdict(new.held):
+    if _comparable_verdict(old.pre_enqueue_rejection) != _comparable_verdict(
+        new.pre_enqueue_rejection
+    ):
         yield "scheduling gates"
-    if _comparable_verdict(old.prefilter) != _comparable_verdict(new.prefilter):
+    if _comparable_verdict(old.prefilter_rejection) != _comparable_verdict(new.prefilter_rejection):
         yield "the rejection before nodes are checked"
     yield from _differences_by_node(old, new, redaction)
-    if set(map(redaction.name, old.winners)) != set(new.winners):
+    if set(map(redaction.name, old.best_nodes)) != set(new.best_nodes):
         yield "the chosen node"
     candidate_nodes = old.preemption.candidates if old.preemption is not None else ()
     tied = {
@@ -328,6 +330,10 @@ def _comparable_preemption(
             victims_by_node[node] = None
         else:
             victims = [map_pod_key(victim.key) for victim in candidate.victims]
-            victims_by_node[node] = victims, candidate.violations
-    choice = None if tied else (set(map(map_node_name, preemption.best)), preemption.decided_by)
+            victims_by_node[node] = victims, candidate.budget_violation_count
+    choice = (
+        None
+        if tied
+        else (set(map(map_node_name, preemption.best_nodes)), preemption.deciding_criterion)
+    )
     return preemption.eligible, victims_by_node, choice

@@ -2,7 +2,7 @@
 
 A simulation makes many versions of a large mapping, such as all pods by key, and each differs from
 the last in a few entries. An `Overlay` stores only those differences on top of a shared base. The
-time for `updated_mapping`, `changed_keys` and `Grouping.of` then depends on the number of changes,
+time for `updated_mapping`, `changed_keys` and `Grouping.keys_by_group` then depends on the number of changes,
 and not on the size of the mapping.
 
 A mapping that is passed to this module must not be modified afterwards. No value may be None.
@@ -220,7 +220,7 @@ class Grouping(Generic[G, V]):
         self._groups_of = groups_of
         self._last: tuple[Mapping[str, V], Mapping[G, AbstractSet[str]]] = {}, {}
 
-    def of(self, items: Mapping[str, V]) -> Mapping[G, AbstractSet[str]]:
+    def keys_by_group(self, items: Mapping[str, V]) -> Mapping[G, AbstractSet[str]]:
         """Return the keys of `items` in each non-empty group, in no particular order."""
         previous_items, groups = self._last
         if toggled := self._find_membership_changes(previous_items, items):

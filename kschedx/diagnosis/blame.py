@@ -109,7 +109,7 @@ def repair_of_raised_request(origin: RequestOrigin, resource: str) -> Repair:
             return container
         requests = {
             **container.resources.requests,
-            resource: format_exact(resource, origin.before or 0),
+            resource: format_exact(resource, origin.template_request or 0),
         }
         return replace(container, resources=replace(container.resources, requests=requests))
 
@@ -137,7 +137,9 @@ def repair_by_rollback(evidence: Evidence) -> Repair | None:
         return None
     # A template that is not applied yet has no revision of its own, so the one before it is the
     # newest revision in the cluster.
-    is_applied = not evidence.planned or revisions[0].template.spec == owner.template.spec
+    is_applied = (
+        not evidence.is_from_unapplied_manifest or revisions[0].template.spec == owner.template.spec
+    )
     previous = previous_revision(owner, snapshot) if is_applied else revisions[0]
     if previous is None:
         return None

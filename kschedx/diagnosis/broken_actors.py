@@ -128,12 +128,12 @@ class BrokenActors(Actors):
                 continue
             for lead in leads_for(network_need, evidence):
                 if lead.code == "actor-broken" and lead.certainty is Certainty.SEEN:
-                    return ActorFailure(lead.message, lead.state)
+                    return ActorFailure(lead.message, lead.state_text)
             # The network plugin is not seen to be broken, so the fault may be that of this pod.
             return ActorFailure(f"pod {view.key} gets none there", "", is_certain=False)
         return None
 
-    def doubt(self, owner: Owner) -> str:
+    def why_pods_may_differ(self, owner: Owner) -> str:
         """Return why a workload's real new pods may not match its template; "" if they should."""
         snapshot = self._snapshot
         kind = WORKLOADS_BY_NAME.get(owner.kind)
@@ -169,10 +169,10 @@ class BrokenActors(Actors):
 
         simulated_pod = next_pod_of(owner, Admission(self._snapshot, self._control_plane.server))
         differences = TemplateDifferences.of(pod, self._snapshot)
-        expected_rules = {*differences.generated, *placement_rules(simulated_pod)}
-        for rule in differences.added:
+        expected_rules = {*differences.controller_rule_reasons, *placement_rules(simulated_pod)}
+        for rule in differences.added_rules:
             if rule.kind is not RuleKind.TOLERATION and rule not in expected_rules:
-                yield f"the {rule.words}"
+                yield f"the {rule.description}"
         for gate in pod.spec.scheduling_gates:
             if gate not in simulated_pod.spec.scheduling_gates:
                 yield f"the scheduling gate {gate.name}"
@@ -218,7 +218,11 @@ class BrokenActors(Actors):
             if self._control_plane.scheduler.serves(view):
                 pods_by_workload.setdefault(self._workload_key(view.pod), []).append(view)
         autoscaling = self._control_plane.autoscaling
-        replay = autoscaling.model_for(cluster).answer if autoscaling and pods_by_workload else None
+        replay = (
+            autoscaling.model_for(cluster).predict_scale_up
+            if autoscaling and pods_by_workload
+            else None
+        )
         examples = []
         for views in islice(pods_by_workload.values(), _MAX_WORKLOADS):
             # Prefer a pod for which the replayed autoscaler adds a node. Only such a pod can show
@@ -242,11 +246,13 @@ class BrokenActors(Actors):
         def failures_of(need: Need, evidence: Evidence) -> list[ActorFailure]:
             leads = leads_for(need, evidence)
             # Only a lead that is strong enough for the first sentence of an answer counts.
-            return [ActorFailure(lead.message, lead.state) for lead in leads if lead.in_headline]
+            return [
+                ActorFailure(lead.message, lead.state_text) for lead in leads if lead.is_in_headline
+            ]
 
         # Ask on behalf of an empty pod first. A failure that shows even then concerns every pod.
         cluster = self._cluster
-        empty_pod_evidence = Evidence(Attempt(cluster.view(Pod()), ""), cluster, replayed=False)
+        empty_pod_evidence = Evidence(Attempt(cluster.view(Pod()), ""), cluster, was_replayed=False)
         if general_failures := failures_of(need, empty_pod_evidence):
             return [(None, failure) for failure in general_failures]
 
@@ -275,8 +281,13 @@ def _scale_up_failure(need: Need, evidence: Evidence) -> ActorFailure | None:
     replay = evidence.replay_autoscaler
     forecast = replay(evidence.pod) if replay and not scale_up.event.adds else None
     # A node that is starting may be for other pods than those that the replay picks.
-    is_refused = forecast and forecast.adds_node and forecast.node and not forecast.node.starting
-    if scale_up.retries or is_refused:
+    is_refused = (
+        forecast
+        and forecast.adds_node
+        and forecast.expected_node
+        and not forecast.expected_node.starting_count
+    )
+    if scale_up.will_retry or is_refused:
         return ActorFailure(scale_up.headline, scale_up.event.message)
     return None
 

@@ -22,7 +22,7 @@ def common_rows(evidence: Evidence) -> Iterator[Row]:
 
     They are about raised requests, the pod's nodes, the autoscaler and preemption.
     """
-    if evidence.replayed and evidence.placement is None:
+    if evidence.was_replayed and evidence.placement is None:
         yield from needs_rows(_raised_resources(evidence), evidence)
         yield from node_rows(evidence)
         yield from autoscaler_rows(evidence)
@@ -40,8 +40,8 @@ def _rows_after_waiting(evidence: Evidence) -> Iterator[Row]:
     if not outcome.waiting or outcome.placed != outcome.waiting:
         return
     naming = Naming(evidence.cluster, evidence.pod.namespace)
-    if next_obstacle := what_stops_the_rest(outcome.best, naming):
-        yield Row(Label.THEN, next_obstacle, is_computed=True)
+    if next_obstacle := what_stops_the_rest(outcome.best_case, naming):
+        yield Row(Label.THEN, next_obstacle, is_from_simulation=True)
 
 
 def _raised_resources(evidence: Evidence) -> list[str]:

@@ -114,33 +114,33 @@ class Evidence(Record, dict=True):
     """The pod's state on its node; None if the pod still needs a node."""
     nomination: Nomination | None = None
     """The pod's nominated node, and what it waits for there; None if it has no such node."""
-    also_blocked: AlsoBlocked | None = None
+    further_blockers: AlsoBlocked | None = None
     """For a pod that is rejected before any node is checked, what would block it after that."""
-    if_tried: Evidence | None = None
+    evidence_if_tried: Evidence | None = None
     """For a pod that the scheduler skips, such as a gated one, the results if it were tried."""
     reason_if_tried: str = ""
     """Why a skipped pod, such as a gated one, would stay Pending if tried; empty if it fits."""
     replay_autoscaler: ReplayAutoscaler | None = None
     """The function that simulates the cluster's autoscaler for a pod; None if there is none."""
     autoscaler: Autoscaler | None = None
-    """The autoscaler behind `replay_autoscaler`; None unless `is_featured` is set."""
+    """The autoscaler behind `replay_autoscaler`; None unless `is_explained_in_full` is set."""
     waiting_simulations: WaitingSimulations | None = None
     """The simulator of what happens to the pod's workload if nobody acts; None without one."""
-    is_featured: bool = False
+    is_explained_in_full: bool = False
     """Whether the answer explains this pod in full. The pod then gets simulations of its own."""
     ignores_autoscaler: bool = False
     """Whether the user has asked to leave the autoscaler out."""
-    replayed: bool = True
+    was_replayed: bool = True
     """Whether scheduling was simulated. False if the snapshot lacks the nodes."""
-    gap: InputGap | None = None
+    input_gap: InputGap | None = None
     """The fields that the input lacks for a replay, as pasted text may; None if it lacks none."""
     cluster_before: ClusterView | None = None
     """The cluster as it is now, if `cluster` is the end of a simulated change."""
-    planned: bool = False
+    is_from_unapplied_manifest: bool = False
     """Whether the pod comes from a manifest that has not been applied."""
     replay_pod: Callable[[Pod], Evidence] | None = None
     """The function that replays another pod, such as a broken agent; None if there is none."""
-    replay_in: Callable[[Pod, ClusterView], Evidence] | None = None
+    replay_in_cluster: Callable[[Pod, ClusterView], Evidence] | None = None
     """The function that replays a changed pod in a changed cluster; None if there is none."""
     subject: Subject | None = None
     """The workload or other object to explain. `pod` is then the one that it would create."""
@@ -148,7 +148,7 @@ class Evidence(Record, dict=True):
     @property
     def pod_exists(self) -> bool:
         """Whether the pod exists in the cluster, and not only in a manifest or a simulation."""
-        return bool(self.pod.metadata.uid) and not self.planned
+        return bool(self.pod.metadata.uid) and not self.is_from_unapplied_manifest
 
     @property
     def pod(self) -> Pod:
@@ -159,7 +159,7 @@ class Evidence(Record, dict=True):
         return self.cluster.snapshot
 
     @property
-    def progress(self) -> StartProgress | None:
+    def start_progress(self) -> StartProgress | None:
         """How far the kubelet has got in starting the pod; None unless it is Pending on a node."""
         return self.placement.progress if self.placement is not None else None
 
@@ -176,7 +176,7 @@ class Evidence(Record, dict=True):
     @cached_property
     def situation(self) -> Situation:
         """The broad category of the pod's problem, such as "the nodes are too small"."""
-        if not self.replayed:
+        if not self.was_replayed:
             return Situation.NOT_CHECKED
         attempt = self.attempt
         cluster = self.cluster
@@ -190,10 +190,10 @@ class Evidence(Record, dict=True):
         Empty if an autoscaler would add a node for the pod.
         """
         shortage = self.shortage
-        # `others` are nodes that the pod may use, but that reject it for another reason.
-        if shortage is None or shortage.others or self.gets_new_node:
+        # `other_rejection_groups` are nodes that the pod may use, but that reject it for another reason.
+        if shortage is None or shortage.other_rejection_groups or self.gets_new_node:
             return frozenset()
-        return frozenset(filter(shortage.exceeds_all, shortage.short_everywhere))
+        return frozenset(filter(shortage.exceeds_every_node, shortage.short_on_all_nodes))
 
     @cached_property
     def target_pools(self) -> TargetPools:
@@ -205,7 +205,7 @@ class Evidence(Record, dict=True):
         """The pair of `node_scope_text` and `scope_has_label_value`."""
         funnel = self.funnel
         target_pools = self.target_pools
-        usable_nodes = {*funnel.remaining_nodes, *funnel.unavailable}
+        usable_nodes = {*funnel.remaining_nodes, *funnel.ignored_unavailable_nodes}
         pools_text = target_pools.describe_nodes(usable_nodes)
         pools = target_pools.all_pools.containing(usable_nodes) if pools_text else []
         is_named_by_label = any("=" in pool.name for pool in pools)  # such as dedicated=data
@@ -217,15 +217,15 @@ class Evidence(Record, dict=True):
         # The pod may use exactly the nodes that have one label: " with disk=ssd".
         is_limited_by_selector = (
             target_pools.prefers_pool_names
-            and funnel.excluded
-            and usable_nodes == target_pools.access.selected
+            and funnel.excluded_groups
+            and usable_nodes == target_pools.node_access.selected
         )
-        if is_limited_by_selector and len(target_pools.selectors) == 1:
-            [(key, values)] = target_pools.selectors.items()
+        if is_limited_by_selector and len(target_pools.required_labels) == 1:
+            [(key, values)] = target_pools.required_labels.items()
             label = f"{key}={join_few_names(values, 'or')}" if any(values) else key
             return f" with {label}", any(values)
 
-        may_use = " that it may use" if funnel.excluded else ""
+        may_use = " that it may use" if funnel.excluded_groups else ""
         text = f" of {pools_text}{may_use}" if pools_text else may_use
         return text, is_named_by_label
 
@@ -260,8 +260,8 @@ class Evidence(Record, dict=True):
         These nodes reject the pod although no permanent cause, such as a label or a taint, rules
         them out. If every node has a permanent cause, they are those that pass the most checks.
         """
-        # `winners` are the best nodes that fit the pod.
-        return () if self.attempt.winners else self.funnel.remaining_groups
+        # `best_nodes` are the best nodes that fit the pod.
+        return () if self.attempt.best_nodes else self.funnel.remaining_groups
 
     def common_causes(self, kind: type[C]) -> dict[str, C]:
         """Return the main cause on each node of `remaining_groups`, if all have the type `kind`.
@@ -278,10 +278,10 @@ class Evidence(Record, dict=True):
         several resources under the scarcest one, which only the shortage knows. So both are
         computed a second time if that makes a difference.
         """
-        recoverable = self.what_if.recoverable
+        recoverable = self.what_if.recoverable_nodes
         funnel = funnel_of(self.attempt, self.target_pools, recoverable)
         shortage = Shortage.of(self.attempt, funnel, self.cluster)
-        if shortage is None or not shortage.short_everywhere or len(shortage.resources) == 1:
+        if shortage is None or not shortage.short_on_all_nodes or len(shortage.resources) == 1:
             return funnel, shortage
         if not resource_changes_funnel(self.attempt, self.cluster, recoverable, shortage.resource):
             return funnel, shortage
@@ -291,7 +291,7 @@ class Evidence(Record, dict=True):
     @property
     def has_no_events(self) -> bool:
         """Whether the pod's events were read, and there are none."""
-        were_read = self.snapshot.read(Event, self.pod.namespace)
+        were_read = self.snapshot.was_read(Event, self.pod.namespace)
         return were_read and not events_of(self.snapshot, self.pod)
 
     @cached_property
@@ -311,14 +311,14 @@ class Evidence(Record, dict=True):
     def _nodes_by_failed_rule(self) -> dict[Hashable, set[str]]:
         """The nodes that fail each requirement, by its (key, operator, values)."""
         nodes_by_rule: dict[Hashable, set[str]] = {}
-        for group in self.attempt.grouped.alike:
-            for cause in group.template.causes:
+        for group in self.attempt.grouped_traces.alike:
+            for cause in group.template_trace.causes:
                 if not isinstance(cause, NodeAffinityMismatch):
                     continue
                 for failure in cause.failed:
                     rule = failure.key, failure.operator, failure.values
                     # `group.causes` is keyed by the names of the group's nodes.
-                    nodes_by_rule.setdefault(rule, set()).update(group.causes)
+                    nodes_by_rule.setdefault(rule, set()).update(group.causes_by_node)
         return nodes_by_rule
 
     @cached_property
@@ -340,7 +340,7 @@ class Evidence(Record, dict=True):
         if self.situation is Situation.REJECTED_BEFORE_NODES:
             # The pod lacks more than a node, such as a bound claim. So the autoscaler is worth
             # mentioning only if it would add a node.
-            return ScaleUpReport(forecast) if forecast and forecast.node else None
+            return ScaleUpReport(forecast) if forecast and forecast.expected_node else None
         return report_with_events(forecast, self.target_pools, self.waited_seconds)
 
     @cached_property
@@ -348,13 +348,13 @@ class Evidence(Record, dict=True):
         """How far the pod's workload gets if nobody acts; None if that was not simulated."""
         if self.waiting_simulations is None or self.situation not in _WAITING_MAY_HELP:
             return None
-        if self.is_featured:
+        if self.is_explained_in_full:
             outcome = self.waiting_simulations.outcome_for(self.pod)
         elif self.situation in _ROOM_IS_BEING_FREED or self.gets_new_node:
             outcome = self.waiting_simulations.shared_outcome_for(self.pod)
         else:
             return None
-        if self.gets_new_node and outcome and not outcome.best.placed:
+        if self.gets_new_node and outcome and not outcome.best_case.placed:
             return None  # the autoscaler reports a node of which the simulation knows nothing
         return outcome
 
@@ -376,7 +376,7 @@ class Evidence(Record, dict=True):
         """Whether the pod may be starting, or get a node once others have stopped or started."""
         if self.pod_exists and started_unready_pods([self.pod]):
             # Only a known time can show that the pod has just started, and is not failing.
-            return self.cluster.calendar.known
+            return self.cluster.calendar.has_known_start
         if not self.pod_exists or self.situation not in _WAITING_MAY_HELP or self.gets_new_node:
             return False
         if self.situation is Situation.ROLLOUT_DEADLOCK:
@@ -388,7 +388,7 @@ class Evidence(Record, dict=True):
         return outcome is not None and outcome.needs_no_help
 
     @property
-    def recovery(self) -> WaitingForecast | None:
+    def recovery_forecast(self) -> WaitingForecast | None:
         """The `waiting_forecast` if the workload recovers by itself; otherwise None."""
         forecast = self.waiting_forecast
         return forecast if forecast is not None and forecast.recovers else None
@@ -406,7 +406,7 @@ class Evidence(Record, dict=True):
     @cached_property
     def replayed_result(self) -> ReplayedResult:
         """The simulated scheduling result, to compare with the real scheduler's message."""
-        if not self.replayed:
+        if not self.was_replayed:
             return ReplayedResult()
         return ReplayedResult.of(
             self.attempt, has_what_if_changes=self.snapshot.has_what_if_changes
@@ -426,16 +426,16 @@ class Evidence(Record, dict=True):
         return replace(recorded, only_control_plane_is_cordoned=only_control_plane)
 
     @cached_property
-    def agreement(self) -> Agreement:
+    def message_agreement(self) -> Agreement:
         """The comparison of the simulated result with the real scheduler's message."""
         return compare_with_recorded(self.pod, self.replayed_result)
 
     @cached_property
     def _units(self) -> dict[str, Unit]:
-        """The cache of `unit`, by resource name."""
+        """The cache of `display_unit`, by resource name."""
         return {}
 
-    def unit(self, resource: str) -> Unit:
+    def display_unit(self, resource: str) -> Unit:
         """Return the unit, such as Mi, for all amounts of the resource in the pod's explanation."""
         if resource not in self._units:
             request = resource_request(self.attempt.pod, resource)
@@ -450,7 +450,7 @@ class Evidence(Record, dict=True):
         These are the allocatable and free amounts of the node that is closest to fitting, and the
         allocatable amount of the largest node.
         """
-        cause_by_node = self.attempt.grouped.insufficient_by_resource.get(resource, {})
+        cause_by_node = self.attempt.grouped_traces.insufficient_by_resource.get(resource, {})
         causes = [
             cause_by_node[node] for node in self.funnel.remaining_nodes if node in cause_by_node
         ]
@@ -459,7 +459,7 @@ class Evidence(Record, dict=True):
         ]
         if not causes:
             return ()
-        closest = min(causes, key=InsufficientResource.short_by)
+        closest = min(causes, key=InsufficientResource.missing_amount)
         largest = max([cause.allocatable for cause in causes])
         if closest.requested > largest:  # what is free does not matter then, and is not shown
             return (largest,)
@@ -491,7 +491,7 @@ class Evidence(Record, dict=True):
         return min([self.waited_seconds, *(age for age in ages if age is not None)])
 
     @cached_property
-    def actor(self) -> Callable[[Need], Actor]:
+    def find_actor(self) -> Callable[[Need], Actor]:
         """A cached function that finds the component that should provide what the pod waits for."""
         return cache(partial(find_actor, asker=self.pod, cluster=self.cluster))
 
@@ -500,13 +500,13 @@ class Evidence(Record, dict=True):
         """The kind and name of `subject`, such as "Deployment web"."""
         return f"{self.subject.state.kind} {self.subject.state.name}" if self.subject else ""
 
-    def name(self, key: str) -> str:
+    def relative_name(self, key: str) -> str:
         """Shorten the key "namespace/name" to "name" if it is in the pod's namespace."""
         return relative_name(key, self.pod.namespace)
 
     def join_short_names(self, keys: Iterable[str], last: str = "and") -> str:
         """Return shortened keys as a list such as "a, b and c", with `last` in place of "and"."""
-        return join_few_names([self.name(key) for key in keys], last)
+        return join_few_names([self.relative_name(key) for key in keys], last)
 
     @property
     def own_workload(self) -> str:
@@ -525,7 +525,7 @@ def evidence_without_autoscaler(scheduler: Scheduler, pod: Pod, cluster: Cluster
     attempt = scheduler.attempt(cluster.view(pod), cluster)
     what_if = WhatIf(fits_on=fits_once_recovered(attempt, cluster, scheduler))
     return Evidence(
-        attempt, cluster, what_if, replay_in=partial(evidence_without_autoscaler, scheduler)
+        attempt, cluster, what_if, replay_in_cluster=partial(evidence_without_autoscaler, scheduler)
     )
 
 
@@ -547,4 +547,4 @@ def workload_evidence(
     template = template_of(item)
     metadata = replace(template.metadata, name=subject.state.name, namespace=item.namespace)
     attempt = Attempt(cluster.view(Pod(metadata=metadata, spec=template.spec)), "")
-    return Evidence(attempt, cluster, replayed=False, replay_pod=replay_pod, subject=subject)
+    return Evidence(attempt, cluster, was_replayed=False, replay_pod=replay_pod, subject=subject)

@@ -69,10 +69,10 @@ def no_node_reason(pod: str, evidence: Evidence) -> GangReason:
     # The groups of nodes are ordered by how far they get: the last one passes the most checks.
     groups = evidence.funnel.groups
     causes_by_node = evidence.causes.by_node
-    shortage_by_node = evidence.funnel.causes(
+    shortage_by_node = evidence.funnel.main_causes(
         InsufficientResource, evidence.funnel.remaining_groups
     )
-    # The closest nodes do not just lack a resource. A stage that is `permanent`, such as that of
+    # The closest nodes do not just lack a resource. A stage that is `is_permanent`, such as that of
     # labels, does not pass by waiting.
     if not shortage_by_node or groups[-1].stage is not FunnelStage.CAPACITY:
         *other_groups, closest = groups
@@ -80,7 +80,7 @@ def no_node_reason(pod: str, evidence: Evidence) -> GangReason:
             f"{pod} fits no node, as {join_few_names(closest.nodes)} "
             f"{describe_rejection(closest, evidence)}"
         )
-        outlook = None if closest.stage.permanent else waiting_outlook(f"a node can take {pod}")
+        outlook = None if closest.stage.is_permanent else waiting_outlook(f"a node can take {pod}")
         return GangReason(reason, tuple(_node_rows(other_groups, evidence)), outlook)
 
     def is_too_small(node: str) -> bool:
@@ -91,22 +91,22 @@ def no_node_reason(pod: str, evidence: Evidence) -> GangReason:
 
     def distance_from_fitting(node: str) -> tuple[bool, int, float]:
         shortage = shortage_by_node[node]
-        missing_share = shortage.short_by() / max(1, shortage.requested)
+        missing_share = shortage.missing_amount() / max(1, shortage.requested)
         return is_too_small(node), len(causes_by_node[node]), missing_share
 
     node = min(shortage_by_node, key=distance_from_fitting)
     cause = shortage_by_node[node]
     other_groups = [group for group in groups if node not in group.causes]
-    unit = evidence.unit(cause.resource)
+    unit = evidence.display_unit(cause.resource)
     usable = " that it may use" if other_groups else ""
-    free = unit.amount(max(0, cause.allocatable - cause.used))
+    free = unit.format_with_noun(max(0, cause.allocatable - cause.used))
     rows = (
-        Row(Label.NEEDS, f"{unit.amount(cause.requested, needed=True)} for {pod}"),
+        Row(Label.NEEDS, f"{unit.format_with_noun(cause.requested, needed=True)} for {pod}"),
         Row(Label.FREE, f"{free} would be left for it on {node}, which comes closest"),
         *_node_rows(other_groups, evidence),
     )
     reason = f"no node{usable} has enough free {unit.noun} for {pod}"
-    if any(not group.stage.permanent for group in other_groups):
+    if any(not group.stage.is_permanent for group in other_groups):
         # Other nodes that the pod may use have another main cause, so "no node" may be untrue.
         reason = f"{pod} finds too {'few' if unit.is_gpu else 'little'} free {unit.noun}"
     until_room = waiting_outlook("the nodes have room for the whole gang")
@@ -117,7 +117,7 @@ def _node_rows(groups: Sequence[RejectionGroup], evidence: Evidence) -> Iterator
     """Yield why the last few of these groups of nodes reject the pod."""
     for group in groups[-_MAX_OTHER_CAUSES:]:
         text = f"{evidence.nodes_in_words(group.nodes)} {describe_rejection(group, evidence)}"
-        yield Row(Label.NODES, text, is_computed=True)
+        yield Row(Label.NODES, text, is_from_simulation=True)
 
 
 def _shortage_reason(cause: Cause, pod: str, placed: int) -> GangReason | None:
@@ -217,7 +217,9 @@ def _describe_lack(shortages: Sequence[queues.QueueShortage], adjective: str = "
 
 def _needs_row(shortages: Iterable[queues.QueueShortage], who: str) -> Row:
     """Return a row such as "Needs: 8 GPUs for the gang"."""
-    amounts = [_unit_of(shortage).amount(shortage.asked, needed=True) for shortage in shortages]
+    amounts = [
+        _unit_of(shortage).format_with_noun(shortage.asked, needed=True) for shortage in shortages
+    ]
     return Row(Label.NEEDS, f"{join_few_names(amounts)} for {who}")
 
 
@@ -226,16 +228,22 @@ def _describe_usage(shortages: Iterable[queues.QueueShortage]) -> str:
     usages = []
     for shortage in shortages:
         unit = _unit_of(shortage)
-        usages.append(f"{unit.number(shortage.taken)} of {unit.amount(shortage.limit)}")
+        usages.append(
+            f"{unit.format_number(shortage.taken)} of {unit.format_with_noun(shortage.limit)}"
+        )
     return join_few_names(usages)
 
 
 def _overcommit_rows(shortages: Sequence[queues.QueueShortage]) -> Iterator[Row]:
     """Yield what the gang needs, what the cluster can promise, and what is promised already."""
     yield _needs_row(shortages, "the gang")
-    free = [_unit_of(shortage).amount(shortage.limit) for shortage in shortages]
+    free = [_unit_of(shortage).format_with_noun(shortage.limit) for shortage in shortages]
     yield Row(Label.FREE, f"{join_few_names(free)}, up to Volcano's overcommit limit")
-    taken = [_unit_of(shortage).amount(shortage.taken) for shortage in shortages if shortage.taken]
+    taken = [
+        _unit_of(shortage).format_with_noun(shortage.taken)
+        for shortage in shortages
+        if shortage.taken
+    ]
     if taken:
         yield Row(
             Label.USED_BY, f"admitted gangs that still wait claim {join_few_names(taken)} of that"

@@ -70,14 +70,14 @@ class GroupState(enum.Enum):
     """The group is admitted to its queue, but its pods cannot start."""
 
     @property
-    def finding(self) -> bool:
+    def is_problem(self) -> bool:
         """Whether the group is blocked, which is reported as a problem."""
         return self in (GroupState.NOT_ADMITTED, GroupState.WAITS)
 
     @property
     def is_waiting(self) -> bool:
         """Whether the group is blocked or waits for other pods to terminate."""
-        return self.finding or self is GroupState.MAKES_ROOM
+        return self.is_problem or self is GroupState.MAKES_ROOM
 
 
 _VERBS: Final = {
@@ -224,7 +224,7 @@ class GroupExplanation(Record):
     @property
     def _deciding_obstacle(self) -> GangReason | None:
         """The `obstacle` if it is the main reason why the group waits; otherwise None."""
-        is_blocked = self.state.finding and not self._is_behind_other_groups
+        is_blocked = self.state.is_problem and not self._is_behind_other_groups
         return self.obstacle if is_blocked or self.is_refused else None
 
     @property
@@ -270,7 +270,7 @@ class GroupExplanation(Record):
         if self.state is GroupState.NOT_ADMITTED:
             text = "cannot help: Volcano evicts nothing for a gang that it has not admitted"
             yield Row(Label.PREEMPTION, text, is_detail=True)
-        elif self.state.finding and (self.could_go or self.protected):
+        elif self.state.is_problem and (self.could_go or self.protected):
             codes = {group.code for group in self.protected}
             outranks_nobody = not self.could_go and codes == {PriorityNotLower.code}
             text = f"cannot help: {self._why_no_preemption()}"
@@ -298,7 +298,7 @@ class GroupExplanation(Record):
             return waiting_outlook("those pods have terminated")
         if self.state is GroupState.STARTS and not self.may_refuse:
             return waiting_outlook("Volcano's next try, which is normally within a second")
-        return self.obstacle.outlook if self.obstacle and self.state.finding else None
+        return self.obstacle.outlook if self.obstacle and self.state.is_problem else None
 
     def name_pods(self, keys: Iterable[str]) -> str:
         """Return words such as "pods a and b" for these keys, without the group's own namespace."""
@@ -341,7 +341,7 @@ class GroupExplanation(Record):
             yield Topic.COULD_GO, f"{join_names(self.could_go)} may be evicted for it"
         for group in self.protected[:_MAX_GROUPS_LISTED]:
             yield Topic.STAYS, f"{join_names(group.pods)}: {group.reason}"
-        if self.scheduler_message and self.state.finding:
+        if self.scheduler_message and self.state.is_problem:
             yield Topic.SCHEDULER, self.scheduler_message
 
 
@@ -374,7 +374,7 @@ def explain_group(  # noqa: PLR0913
         if member.status not in _STARTED_STATUSES and member.pod not in batch.binds
     ]
     could_go, protected = _split_victims(victims)
-    causes = (*group.not_admitted, *group.waits)
+    causes = (*group.not_admitted_causes, *group.waiting_causes)
     state = _classify_group(group, starts=bool(bound_nodes), evicted=bool(evicted), waiting=waiting)
 
     # If the group waits for room and this session evicts nobody, its room is held by pods that
@@ -402,7 +402,7 @@ def explain_group(  # noqa: PLR0913
         priority=group.priority,
         min_member=group.min_member,
         pod_count=len(group.members),
-        placed_count=group.placed,
+        placed_count=group.placed_count,
         phase=group.phase,
         state=state,
         causes=tuple(ReportedCause.of("", cause) for cause in causes),
@@ -413,7 +413,7 @@ def explain_group(  # noqa: PLR0913
         could_go=could_go,
         protected=protected,
         scheduler_message=group.message,
-        may_refuse=batch.may_refuse,
+        may_refuse=batch.unmodelled_blocking_features,
         asked_about=asked,
         obstacle=gang_reason_of(causes[0]) if causes else _member_obstacle(blocked, group, cluster),
         terminating_pods=tuple(seconds_left),
@@ -437,7 +437,7 @@ def _split_victims(
     for victim in victims:
         if victim.protected_by:
             cause = victim.protected_by[0]
-            protection = cause.code, cause.shared_sentence()
+            protection = cause.code, cause.pod_independent_sentence()
             pods_by_protection.setdefault(protection, []).append(victim.pod)
         else:
             evictable.append(victim.pod)
@@ -473,7 +473,7 @@ def _stalled_rows(group: Group, evicted: Sequence[str], cluster: ClusterView) ->
     waiting = [
         cluster.waiting[member.pod].pod for member in group.members if member.pod in cluster.waiting
     ]
-    victims = [view.pod for view in map(cluster.find, evicted) if view]
+    victims = [view.pod for view in map(cluster.find_pod, evicted) if view]
     objects: list[Object] = [*waiting, *victims]
     if not objects and (pod_group := cluster.snapshot.get(PodGroup, group.key)):
         objects = [pod_group]
@@ -509,7 +509,7 @@ def _member_obstacle(
                 return no_node_reason(name, evidence)
         for cause in member.causes:
             if not isinstance(cause, SYMPTOM_CAUSES):
-                return gang_reason_of(cause, name, group.placed)
+                return gang_reason_of(cause, name, group.placed_count)
     return None
 
 
@@ -531,7 +531,7 @@ def _classify_group(
     """
     if starts:
         return GroupState.STARTS
-    if group.not_admitted:
+    if group.not_admitted_causes:
         return GroupState.NOT_ADMITTED
     # A Pipelined pod has been given a node, and waits for other pods there to terminate.
     if evicted or (waiting and all(member.status == "Pipelined" for member in waiting)):

@@ -115,7 +115,7 @@ class Investigation(TracedDiagnosis):
         """The diagnoses of the later obstacles that keep the pod from a node, each by itself."""
         return tuple(
             Investigation(found.evidence, found.diagnosis, (), (), lists_obstacles=False)
-            for found in (obstacle.found for obstacle in self.obstacles[1:])
+            for found in (obstacle.hindrance for obstacle in self.obstacles[1:])
             if found.evidence and found.diagnosis
         )
 
@@ -133,14 +133,17 @@ class Investigation(TracedDiagnosis):
 
         No changes are looked for if a broken component explains the problem, or if it is passing.
         """
-        if self.recovers:
+        if self.recovers_by_itself:
             return None
-        if self.decisive_lead is not None and self.decisive_lead.deepest.code == "actor-broken":
+        if (
+            self.decisive_lead is not None
+            and self.decisive_lead.deepest_actor_lead.code == "actor-broken"
+        ):
             return None
         from kschedx.diagnosis.history.culprit import culprit_of
 
         blamed = self.obstacles[0].culprit if self.obstacles else ()
-        in_template = join_all([change.what for change in blamed if change.field])
+        in_template = join_all([change.action_text for change in blamed if change.field])
         return culprit_of(self.evidence, self.displacement, in_template)
 
     @property
@@ -151,7 +154,7 @@ class Investigation(TracedDiagnosis):
         the pod's own priority.
         """
         evidence = self.evidence
-        if not (evidence.is_featured and may_need_priority(evidence)):
+        if not (evidence.is_explained_in_full and may_need_priority(evidence)):
             return False
         return knows_why_not_preempting(evidence) or outcome_with_victims(evidence) is not None
 
@@ -195,7 +198,7 @@ class Investigation(TracedDiagnosis):
         evidence = self.evidence
         has_autoscaler_event = evidence.scale_up is not None and evidence.scale_up.event is not None
         is_computed = (
-            evidence.replayed and bool(evidence.remaining_groups) and not has_autoscaler_event
+            evidence.was_replayed and bool(evidence.remaining_groups) and not has_autoscaler_event
         )
         return Statement(
             self.diagnosis.reason(evidence), self.diagnosis.origin(evidence), is_computed
@@ -231,7 +234,7 @@ class Investigation(TracedDiagnosis):
         """
         preemptions = self._preemptions
         opening = ""
-        if preemptions and self.evidence.remaining_groups and preemptions.include_predecessor:
+        if preemptions and self.evidence.remaining_groups and preemptions.has_preempted_predecessor:
             preemptor = preemptions.preemptor_workloads or "another pod"
             opening = f"after {preemptor} preempted {preemptions.victims}"
         elif self.evidence.situation is Situation.ROLLOUT_DEADLOCK:
@@ -250,15 +253,15 @@ class Investigation(TracedDiagnosis):
             return ""
         suspect = self.culprit.sole_suspect if self.culprit else None
         # A suspect has `replicas` only if it is a workload that is new or has grown.
-        if suspect is None or suspect.is_own or suspect.replicas is None:
+        if suspect is None or suspect.is_own_workload or suspect.earlier_replicas is None:
             return ""
         taken = sum(
             evidence.cluster.view(pod).requests.get(shortage.resource, 0)
-            for pod in suspect.pods
+            for pod in suspect.changed_pods
             if pod.spec.node_name in shortage.nodes
         )
-        amount = evidence.unit(shortage.resource).amount(taken)
-        return f"after {suspect.change.who} took {amount}" if taken else ""
+        amount = evidence.display_unit(shortage.resource).format_with_noun(taken)
+        return f"after {suspect.change.subject_text} took {amount}" if taken else ""
 
     @cached_property
     def _preemptions(self) -> Preemptions | None:
@@ -277,7 +280,7 @@ class Investigation(TracedDiagnosis):
         return shared
 
     @property
-    def shared_cause(self) -> Hashable:
+    def shared_cause_key(self) -> Hashable:
         """A key that is equal for the pods that can share one entry with this `shared_reason`."""
         only_lead = self.headline_clauses[0] is not self.cause
         return shared_cause_key(
@@ -337,18 +340,21 @@ class Investigation(TracedDiagnosis):
             # `culprit` is what must be undone so that the pod fits, whatever stops it first.
             blamed_later = {change.object for obstacle in later for change in obstacle.culprit}
             is_for_later = any(change.object in blamed_later for change in culprit.changes)
-            is_own = bool(later and first and first.parts) and culprit.is_own
+            is_own = (
+                bool(later and first and first.blamed_template_parts)
+                and culprit.includes_own_workload
+            )
             if not (is_for_later or is_own):
                 yield from culprit.rows(self.evidence)
                 return
             for suspect in culprit.suspects:
                 if suspect.change.suffices and not (
-                    suspect.is_own or suspect.change.object in blamed_later
+                    suspect.is_own_workload or suspect.change.object in blamed_later
                 ):
-                    yield Row(Label.CHANGED, suspect.change.clause, is_computed=True)
-        if first is not None and (later or first.parts):
+                    yield Row(Label.CHANGED, suspect.change.clause, is_from_simulation=True)
+        if first is not None and (later or first.blamed_template_parts):
             for change in first.culprit:
-                yield Row(Label.CHANGED, change.message, is_computed=True)
+                yield Row(Label.CHANGED, change.message, is_from_simulation=True)
 
     def _hide_unexpected_preemption(self, row: Row) -> Row:
         """Return the row, as a detail if it is about a preemption that no reader would expect."""
@@ -363,20 +369,22 @@ class Investigation(TracedDiagnosis):
 
     def _lead_rows(self, lead: Lead) -> Iterable[Row]:
         """Return the rows of a lead, with those as details that add little to the answer."""
-        if lead is self.decisive_lead and lead.chain[-1] is not lead.deepest:
+        if lead is self.decisive_lead and lead.chain[-1] is not lead.deepest_actor_lead:
             # The headline already says that the deepest actor is broken, and why.
-            return (row.as_detail() if row in lead.deepest.rows else row for row in lead.rows)
-        if lead is not self.decisive_lead and lead.in_headline and lead.code == "actor-broken":
+            return (
+                row.as_detail() if row in lead.deepest_actor_lead.rows else row for row in lead.rows
+            )
+        if lead is not self.decisive_lead and lead.is_in_headline and lead.code == "actor-broken":
             # The headline has room for only one lead, so a further broken actor gets one row.
             return Row.of(Label.FOUND, lead.statement), *(row.as_detail() for row in lead.rows)
         return lead.rows
 
     @property
-    def recovers(self) -> bool:
+    def recovers_by_itself(self) -> bool:
         """Whether a simulation shows that waiting is enough, and no lead speaks against it."""
         if self.decisive_lead or any(lead.outlook and lead.rows for lead in self.leads):
             return False
-        return self.evidence.recovery is not None
+        return self.evidence.recovery_forecast is not None
 
     @property
     def outlook(self) -> Outlook | None:
@@ -385,14 +393,14 @@ class Investigation(TracedDiagnosis):
         main_lead = self.decisive_lead or next(leads_with_outlook, None)
         if main_lead and main_lead.outlook:
             return main_lead.outlook
-        if self.evidence.subject is None and self.recovers:
+        if self.evidence.subject is None and self.recovers_by_itself:
             return recovery_outlook(self.evidence)
         return self.diagnosis.outlook(self.evidence)
 
 
 def _is_ruled_out(evidence: Evidence) -> bool:
     """Return whether permanent causes, such as labels or taints, close all nodes to the pod."""
-    return any(group.stage.permanent for group in evidence.remaining_groups)
+    return any(group.stage.is_permanent for group in evidence.remaining_groups)
 
 
 def investigate(evidence: Evidence, path: frozenset[str] = frozenset()) -> Investigation:
@@ -406,13 +414,13 @@ def investigate(evidence: Evidence, path: frozenset[str] = frozenset()) -> Inves
     leads = _leads_about_actors(needs, evidence, path)
     displacement = None
     # A broken component explains enough. Otherwise, look at the past and at similar pods.
-    if not any(lead.in_headline and lead.code == "actor-broken" for lead in leads):
+    if not any(lead.is_in_headline and lead.code == "actor-broken" for lead in leads):
         displacement = displacement_of(evidence)
         leads += _taken_place_leads(displacement, evidence)
         leads += leads_from_comparisons(evidence, diagnosis)
     leads += _reported_leads(evidence, diagnosis, needs)
     # A broken component is a likelier cause than one that is only late, so it comes first.
-    leads.sort(key=lambda lead: (not lead.in_headline, lead.code in _LATE_ACTOR_CODES))
+    leads.sort(key=lambda lead: (not lead.is_in_headline, lead.code in _LATE_ACTOR_CODES))
     return Investigation(evidence, diagnosis, needs, tuple(leads), displacement)
 
 
@@ -439,7 +447,7 @@ def _leads_about_actors(
 
     for need in (*declared_needs, *other_needs):
         for lead in leads_for(need, evidence, path):
-            is_shown = need in declared_needs or lead.in_headline
+            is_shown = need in declared_needs or lead.is_in_headline
             by_subject.setdefault(lead.subject, lead if is_shown else _as_detail_lead(lead))
     return list(by_subject.values())
 
@@ -447,9 +455,11 @@ def _leads_about_actors(
 def _taken_place_leads(displacement: Suspect | None, evidence: Evidence) -> Iterator[Lead]:
     """Yield a lead for the headline if other pods took the room of the pod's predecessor."""
     if displacement is not None and displacement.change.code is ChangeCode.PLACE_TAKEN:
-        workloads = workload_names(displacement.pods, evidence)
+        workloads = workload_names(displacement.changed_pods, evidence)
         message = f"{workloads} took its place when it was replaced"
-        yield Lead(ChangeCode.PLACE_TAKEN, workloads, message, Certainty.PROBABLE, in_headline=True)
+        yield Lead(
+            ChangeCode.PLACE_TAKEN, workloads, message, Certainty.PROBABLE, is_in_headline=True
+        )
 
 
 def _reported_leads(
@@ -472,7 +482,7 @@ def _reported_leads(
     for lead in reported_faults(objects, evidence, already_quoted):
         # For a missing object, only a condition counts. The failing mount of that object has
         # Warnings of its own, which explain nothing.
-        may_explain = lead.in_headline and (
+        may_explain = lead.is_in_headline and (
             diagnosis.names_only_symptom or lead.code == "condition"
         )
         if lacks_explanation and may_explain:
@@ -484,7 +494,7 @@ def _reported_leads(
 
 def _as_detail_lead(lead: Lead) -> Lead:
     """Return the lead in a form that only --details shows."""
-    return replace(lead, in_headline=False, rows=(), facts=None)
+    return replace(lead, is_in_headline=False, rows=(), facts=None)
 
 
 def leads_for(need: Need, evidence: Evidence, path: frozenset[str] = frozenset()) -> Iterator[Lead]:
@@ -495,7 +505,7 @@ def leads_for(need: Need, evidence: Evidence, path: frozenset[str] = frozenset()
     if need.kind is NeedKind.OBJECT and (similar := lead_about_similar_name(need, evidence)):
         yield similar  # the name of the missing object is probably misspelt
         return
-    actor = evidence.actor(need)
+    actor = evidence.find_actor(need)
     if actor.includes_waiting_pod:  # the pod belongs to the very component that it waits for
         if lead_on_itself := lead_about_deadlock(actor, evidence):
             yield lead_on_itself
@@ -503,9 +513,14 @@ def leads_for(need: Need, evidence: Evidence, path: frozenset[str] = frozenset()
     lead = lead_about_faulty_actor(
         actor, evidence, partial(_investigate_actor, evidence, path | {evidence.pod.key})
     )
-    # The actor shows no fault, but should have met the need by now. A need is `certain` if its
+    # The actor shows no fault, but should have met the need by now. A need is `is_expected_on_nodes` if its
     # nodes are meant to meet it.
-    if lead is None and need.overdue and need.certain and actor.state is not ActorState.ABSENT:
+    if (
+        lead is None
+        and need.is_overdue
+        and need.is_expected_on_nodes
+        and actor.state is not ActorState.ABSENT
+    ):
         lead = lead_about_idle_actor(actor, evidence)
     # The actor is blamed only if its work would bring the pod closer to a node.
     if lead is not None and gets_further(repair_meeting_need(need, evidence), evidence):
@@ -539,8 +554,8 @@ def _investigate_actor(
         Certainty.SEEN,
         because=investigation.leads,
         source=diagnosis.origin(item_evidence),
-        in_headline=True,
-        key=object_key(item),
+        is_in_headline=True,
+        subject_key=object_key(item),
     )
     is_scaled_to_zero = isinstance(item, Scalable) and not item.replicas
     # That a pod without a node would fit now does not explain why it is Pending.
@@ -563,16 +578,16 @@ def headline(
     """
     # That the actor is unknown adds nothing to a cause that already says what the pod waits for.
     if lead is None or (is_declared and lead.code == "actor-unknown"):
-        second = Statement(second_fact, is_computed=True)
+        second = Statement(second_fact, is_from_simulation=True)
         return (cause, second) if second_fact else (cause,)
     # `deepest` is the last actor in the chain of leads. A diagnosis of that actor may follow it.
-    deepest = lead.deepest
+    deepest = lead.deepest_actor_lead
     root = lead.chain[-1]
     if root is not deepest:
         # The two make a long clause, so a few words on what the pod needs replace the cause.
         fault = Statement(f"{deepest.message} because {root.message}", root.source)
-        return Statement(lead.wanted), fault
-    if lead.wanted and (nodes_differ or not is_declared):
-        # The cause would not say what the actor has to do with the pod, but `wanted` does.
-        return Statement(lead.wanted), deepest.statement
+        return Statement(lead.need_clause), fault
+    if lead.need_clause and (nodes_differ or not is_declared):
+        # The cause would not say what the actor has to do with the pod, but `need_clause` does.
+        return Statement(lead.need_clause), deepest.statement
     return (cause, deepest.statement) if cause.text else (deepest.statement,)

@@ -27,9 +27,9 @@ def down_workload(evidence: Evidence) -> ObjectName | None:
         return None
 
     # Only a complete and unchanged picture of the real cluster can show that no pod serves.
-    is_incomplete = snapshot.lacks_pods or snapshot.unknown
-    is_hypothetical = snapshot.has_what_if_changes or evidence.planned
-    if is_incomplete or is_hypothetical or not snapshot.read(Pod, workload.namespace):
+    is_incomplete = snapshot.lacks_pods or snapshot.unknown_fields
+    is_hypothetical = snapshot.has_what_if_changes or evidence.is_from_unapplied_manifest
+    if is_incomplete or is_hypothetical or not snapshot.was_read(Pod, workload.namespace):
         return None
 
     if workload.reported_ready_pods or any(map(_may_serve, pods_of(snapshot, workload))):

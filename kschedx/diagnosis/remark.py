@@ -65,22 +65,24 @@ class CauseIndex:
     """The reasons why a scheduling attempt rejected the pod, indexed by node and by type."""
 
     def __init__(self, attempt: Attempt) -> None:
-        self._prefilter_causes = attempt.prefilter.causes if attempt.prefilter is not None else ()
-        self._traces = attempt.grouped
+        self._prefilter_causes = (
+            attempt.prefilter_rejection.causes if attempt.prefilter_rejection is not None else ()
+        )
+        self._traces = attempt.grouped_traces
         # The attempt groups the nodes whose causes differ only in amounts. Indexing these groups
         # instead of the nodes keeps large clusters fast.
         self._groups_by_type: dict[type[Cause], list[AlikeNodes]] = {}
         for group in self._traces.alike:
-            for cause in group.example.causes:
+            for cause in group.first_trace.causes:
                 self._groups_by_type.setdefault(type(cause), []).append(group)
         self._on_nodes_cache: dict[type[Cause], list[tuple[str, Any]]] = {}
 
     @property
     def by_node(self) -> Mapping[str, tuple[Cause, ...]]:
         """The causes on each node that the scheduler evaluated, by node name."""
-        return self._traces.causes
+        return self._traces.causes_by_node
 
-    def examples(self, kind: type[C]) -> list[C]:
+    def distinct_causes(self, kind: type[C]) -> list[C]:
         """Return the causes of this type, once for all nodes that differ only in amounts."""
         return self._traces.example_causes(kind)
 
@@ -106,7 +108,7 @@ class CauseIndex:
         `test` must not read amounts, because it is first tried on one example from each group of
         nodes that differ only in amounts.
         """
-        if not any(map(test, self.examples(kind))):
+        if not any(map(test, self.distinct_causes(kind))):
             return []
         return [(node, cause) for node, cause in self.on_nodes(kind) if test(cause)]
 

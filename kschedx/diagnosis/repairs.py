@@ -39,13 +39,13 @@ class Repair(Record):
 
     def evidence_after(self, evidence: Evidence, cluster: ClusterView) -> Evidence | None:
         """Replay the pod of `evidence` after the repair in `cluster`; None if it cannot be."""
-        if evidence.replay_in is None:
+        if evidence.replay_in_cluster is None:
             return None
         pod = self.change_pod(evidence.pod)
-        after = evidence.replay_in(pod, self._repaired_cluster(evidence.pod, cluster))
+        after = evidence.replay_in_cluster(pod, self._repaired_cluster(evidence.pod, cluster))
         if pod == evidence.pod and evidence.pod_exists:
             return after
-        # `replay_in` leaves the autoscaler out, but it may add a node for a pod that has changed.
+        # `replay_in_cluster` leaves the autoscaler out, but it may add a node for a pod that has changed.
         autoscaler = evidence.autoscaler
         return replace(after, replay_autoscaler=evidence.replay_autoscaler, autoscaler=autoscaler)
 
@@ -68,7 +68,7 @@ class Repair(Record):
             return repaired
         for view in cluster.waiting.values():
             if view.pod.metadata.controller == owner and view.namespace == pod.namespace:
-                repaired = repaired.with_waiting(repaired.view(self.change_pod(view.pod)))
+                repaired = repaired.with_pending_pod(repaired.view(self.change_pod(view.pod)))
         return repaired
 
 
@@ -150,12 +150,14 @@ def repair_of_claims(evidence: Evidence) -> Repair | None:
     The repair removes those volumes from the pod. Return None if the pod has no such claims, or if
     some node is known to take it without them.
     """
-    # `also_blocked` says what the nodes have against the pod, apart from its unbound claims.
-    further = evidence.also_blocked
+    # `further_blockers` says what the nodes have against the pod, apart from its unbound claims.
+    further = evidence.further_blockers
     claims: Collection[str] = ()
     if further is not None and further.refusing_count >= further.node_count:
         claims = further.unknown_claims
-    elif further is None and (prefilter := evidence.attempt.prefilter):  # as for a simulated pod
+    elif further is None and (
+        prefilter := evidence.attempt.prefilter_rejection
+    ):  # as for a simulated pod
         claims = [cause.claim for cause in prefilter.causes if isinstance(cause, ClaimNotFound)]
     if not claims:
         return None

@@ -4,8 +4,8 @@ To *replay* is to compute what the real scheduler would decide now. Besides the 
 `replay_pod` tries variants, such as the cluster without its terminating pods, or a gated pod
 without its gates. For a pod that already has a node, it describes the pod's state there instead.
 
-An attempt is `held` if the scheduler does not try the pod, as with a scheduling gate. It has a
-`prefilter` if the pod is rejected before any node is checked, and `winners` if a node fits.
+An attempt is `pre_enqueue_rejection` if the scheduler does not try the pod, as with a scheduling gate. It has a
+`prefilter_rejection` if the pod is rejected before any node is checked, and `best_nodes` if a node fits.
 """
 
 from collections.abc import Callable, Mapping
@@ -91,14 +91,14 @@ def replay_pod(  # noqa: PLR0913 - two are options
         )
 
     # If the nodes were not read, only a pod that the scheduler does not try can be explained.
-    knows_nodes = cluster.nodes or cluster.snapshot.read(Node)
-    if not (knows_nodes or pod.terminating or scheduler.hold_verdict(view, cluster)):
-        return Evidence(Attempt(view, scheduler.name), cluster, replayed=False)
+    knows_nodes = cluster.nodes or cluster.snapshot.was_read(Node)
+    if not (knows_nodes or pod.terminating or scheduler.pre_enqueue_rejection(view, cluster)):
+        return Evidence(Attempt(view, scheduler.name), cluster, was_replayed=False)
 
     attempt = scheduler.attempt(view, cluster)
     # A batch scheduler, which cannot check single nodes, decides about all pods together. If it
     # rejects this pod before it looks at nodes, as for a full queue, a new node does not help.
-    new_node_may_help = attempt.prefilter is None or Ability.FILTER_NODE in abilities
+    new_node_may_help = attempt.prefilter_rejection is None or Ability.FILTER_NODE in abilities
     evidence = replace(
         _with_further_causes(attempt, cluster, scheduler, with_nodes=with_nodes),
         nomination=nomination_of(view, cluster, scheduler),
@@ -115,9 +115,11 @@ def replay_pod(  # noqa: PLR0913 - two are options
             scenarios, outdated=simulate_recreating_outdated(attempt, helpers.waiting)
         )
     evidence = replace(
-        evidence, what_if=scenarios, replay_in=partial(evidence_without_autoscaler, scheduler)
+        evidence,
+        what_if=scenarios,
+        replay_in_cluster=partial(evidence_without_autoscaler, scheduler),
     )
-    if attempt.held is None or pod.terminating or not knows_nodes:
+    if attempt.pre_enqueue_rejection is None or pod.terminating or not knows_nodes:
         return evidence
     return _with_result_if_tried(evidence, pod, scheduler, with_nodes=with_nodes)
 
@@ -134,11 +136,11 @@ def _with_result_if_tried(
     if new_claims:
         cluster = cluster.with_objects(new_claims)
     attempt = scheduler.attempt(cluster.view(schedulable_pod), cluster)
-    if attempt.held is not None:
+    if attempt.pre_enqueue_rejection is not None:
         return evidence
     if_tried = _with_further_causes(attempt, cluster, scheduler, with_nodes=with_nodes)
-    reason = "" if attempt.winners else diagnose(if_tried).reason(if_tried)
-    return replace(evidence, if_tried=if_tried, reason_if_tried=reason)
+    reason = "" if attempt.best_nodes else diagnose(if_tried).reason(if_tried)
+    return replace(evidence, evidence_if_tried=if_tried, reason_if_tried=reason)
 
 
 def _with_further_causes(
@@ -151,7 +153,7 @@ def _with_further_causes(
     """
     pod = attempt.pod
     if (
-        attempt.prefilter is None
+        attempt.prefilter_rejection is None
         or pod.terminating
         or Ability.FILTER_NODE not in scheduler.abilities
     ):
@@ -159,7 +161,7 @@ def _with_further_causes(
     further_causes = also_blocked(
         scheduler.hypothetical_rules(pod, cluster), pod, cluster, with_nodes=with_nodes
     )
-    return Evidence(attempt, cluster, also_blocked=further_causes)
+    return Evidence(attempt, cluster, further_blockers=further_causes)
 
 
 def _as_schedulable(pod: Pod, scheduler: Scheduler) -> Pod:
@@ -210,7 +212,7 @@ def _with_drift(
     def unknown_because(why: str) -> Placement:
         return replace(placement, drift_unknown=why)
 
-    if cluster.snapshot.unknown:
+    if cluster.snapshot.unknown_fields:
         return unknown_because("the input lacks fields that decide it")
     if scheduler is None:
         return unknown_because("it is only checked if the pod is named")
@@ -222,7 +224,7 @@ def _with_drift(
     if Ability.FILTER_NODE not in scheduler.abilities:
         return unknown_because(f"the replay of {scheduler.name} does not check single nodes")
     try:
-        rules = scheduler.rules(new_pod, cluster_without_pod)
+        rules = scheduler.prepare_rules(new_pod, cluster_without_pod)
         verdicts = rules.verdicts_on_own_node(cluster_without_pod.nodes[placement.node])
     except CycleError as error:
         return unknown_because(str(error))
@@ -245,11 +247,13 @@ def nomination_of(view: PodView, cluster: ClusterView, scheduler: Scheduler) -> 
     leaving = tuple(TerminatingPod.of(victim.pod, taken_at) for victim in victims)
     nomination = Nomination(node, node in cluster.nodes, leaving)
     can_check = victims and Ability.FILTER_NODE in scheduler.abilities
-    if not can_check or scheduler.hold_verdict(view, cluster) is not None:
+    if not can_check or scheduler.pre_enqueue_rejection(view, cluster) is not None:
         return nomination
     without_victims = cluster.without_pods(victim.key for victim in victims)
     try:
-        verdicts = scheduler.rules(view, without_victims).verdicts_on(without_victims.nodes[node])
+        verdicts = scheduler.prepare_rules(view, without_victims).verdicts_on(
+            without_victims.nodes[node]
+        )
     except CycleError:
         return nomination
     return replace(nomination, fits_after=not verdicts, then=causes_of(verdicts))
@@ -263,7 +267,7 @@ def replay_on_node(
     view, cluster_without_pod = as_new_pod(_as_schedulable(pod, scheduler), cluster)
     rules = scheduler.hypothetical_rules(view, cluster_without_pod)
     report = node_report(view, cluster_without_pod.nodes[node.name], cluster_without_pod, rules)
-    if scheduler.hold_verdict(cluster.view(pod), cluster) is not None:
+    if scheduler.pre_enqueue_rejection(cluster.view(pod), cluster) is not None:
         report = replace(report, supposes=("the scheduler tries the pod", *report.supposes))
     if report.error:
         return report

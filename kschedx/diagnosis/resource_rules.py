@@ -60,7 +60,10 @@ def stated_rules(pod: Pod, snapshot: Snapshot) -> StatedRules | None:
 
     # A KafkaNodePool without a pod template of its own inherits that of its Kafka.
     stating_resource = own_resource
-    if operator_rules.own_template and own_resource.value(operator_rules.own_template) is None:
+    if (
+        operator_rules.own_template_path
+        and own_resource.value(operator_rules.own_template_path) is None
+    ):
         parent = whole_resource(source, pod)
         parent_resource = (
             _find_readable_resource(parent, pod, snapshot) if parent != source else None
@@ -126,7 +129,7 @@ def with_custom_resource_differences(
     `differences` are those between an existing pod and its template. They are returned unchanged
     if no operator owns the pod.
     """
-    rules = [rule for rule in node_rules(pod) if rule not in differences.added]
+    rules = [rule for rule in node_rules(pod) if rule not in differences.added_rules]
     owner = operator_of_pod(pod, snapshot) if rules else None
     if owner is None:
         return differences
@@ -145,8 +148,8 @@ def with_custom_resource_differences(
         return differences
     return replace(
         differences,
-        added=(*differences.added, *unstated),
-        generated={**differences.generated, **generated},
+        added_rules=(*differences.added_rules, *unstated),
+        controller_rule_reasons={**differences.controller_rule_reasons, **generated},
         not_in_resource=dict.fromkeys(unstated, str(stated.source if stated else owner)),
         resource_may_be_newer=stated is not None and stated.may_have_changed,
         operator_writes_template=bool(controller_chain(pod, snapshot)),
@@ -173,10 +176,12 @@ def _node_rule_paths(resource: CustomResource, part: str) -> dict[PlacementRule,
         pods = pod_set(place, resource.name, None)
         for setting in (SELECTOR, NODE_AFFINITY):
             # The setting can be in an embedded pod spec, or in a field of its own.
-            fields = (*pods.fields(POD_SPEC, split_path(setting)), *pods.fields(setting))
+            fields = (*pods.fields_for(POD_SPEC, split_path(setting)), *pods.fields_for(setting))
             for field in fields:
                 # A field for zone awareness is left to `_zone_rule_paths`.
-                zone_fields = (zone_field for zone_field, _ in zone_requirement(place, place.rules))
+                zone_fields = (
+                    zone_field for zone_field, _ in zone_requirement(place, place.pod_rules)
+                )
                 if field not in zone_fields:
                     paths |= dict.fromkeys(_node_rules_for(setting, field.value), str(field))
     return paths

@@ -137,12 +137,12 @@ _CODES_NAMING_AUTOSCALER: Final = ("autoscaler-held-back", "resource-missing", "
 
 def _error_of_kubelet(evidence: Evidence, _: Any) -> Hashable:
     """Return a key for the error that the kubelet reports for the pod; None without one."""
-    progress = evidence.progress
+    progress = evidence.start_progress
     symptom = progress.symptom if progress is not None else None
     if symptom is None:
         return None
     is_stale = symptom.is_stale(evidence.cluster.calendar)
-    return symptom.gist or symptom.reason, is_stale, *unmounted_volumes(symptom)
+    return symptom.short_excerpt or symptom.reason, is_stale, *unmounted_volumes(symptom)
 
 
 def _state_shown_by_input(evidence: Evidence, _: Any) -> Hashable:
@@ -166,7 +166,7 @@ def _state_shown_by_input(evidence: Evidence, _: Any) -> Hashable:
         return origin.field, object_shown
     events = events_of(evidence.snapshot, pod) if pod.spec.node_name else ()
     return recorded and recorded.reasons, frozenset(
-        event.reason for event in events if event.warning
+        event.reason for event in events if event.is_warning
     )
 
 
@@ -174,15 +174,15 @@ def _lacking_resources(evidence: Evidence, _: Any) -> Hashable:
     """Return the resources that the nodes lack, and whether every node lacks them; or None."""
     shortage = evidence.shortage
     return shortage and (
-        frozenset(shortage.short_everywhere or shortage.resources),
-        bool(shortage.short_everywhere),
+        frozenset(shortage.short_on_all_nodes or shortage.resources),
+        bool(shortage.short_on_all_nodes),
     )
 
 
 def _last_obstacle(evidence: Evidence, _: Any) -> Hashable:
     """Return a key for the cause on the nodes that pass the most checks; () if there are none."""
     return tuple(
-        (group.cause.code, group.cause.subject()) for group in evidence.remaining_groups[-1:]
+        (group.cause.code, group.cause.short_label()) for group in evidence.remaining_groups[-1:]
     )
 
 
@@ -241,8 +241,10 @@ _FURTHER_VALUES: Final[Mapping[str, Callable[[Evidence, Any], Hashable]]] = {
     "host-port-in-use": _holders_of_port,
     "no-matching-node": lambda _, diagnosis: diagnosis.unmet[:1],
     "mixed-causes": _last_obstacle,
-    "other-cause": lambda evidence, _: tuple(c.subject() for c in early_causes(evidence)),
-    "pod-too-large": lambda evidence, _: bool(evidence.shortage and evidence.shortage.others),
+    "other-cause": lambda evidence, _: tuple(c.short_label() for c in early_causes(evidence)),
+    "pod-too-large": lambda evidence, _: bool(
+        evidence.shortage and evidence.shortage.other_rejection_groups
+    ),
     "resource-used-up": lambda _, diagnosis: diagnosis.most_free > 0,
     "nodes-full": _lacking_resources,
     "controller-silent": _has_unseen_change,
@@ -303,9 +305,13 @@ def _refusal_key(evidence: Evidence) -> Hashable:
     """Return a key for the API server's refusal to create a workload's pods; None without one."""
     refusal = evidence.subject.state.main_cause if evidence.subject else None
     if isinstance(refusal, QuotaRefusal):
-        # `need` is 0 if the quota refuses the pod for a missing request, and not for lack of room.
-        return refusal.name, refusal.used >= refusal.need, bool(refusal.need)
-    return refusal and (refusal.code, refusal.name)
+        # `requested_amount` is 0 if the quota refuses the pod for a missing request, and not for lack of room.
+        return (
+            refusal.object_name,
+            refusal.used >= refusal.requested_amount,
+            bool(refusal.requested_amount),
+        )
+    return refusal and (refusal.code, refusal.object_name)
 
 
 def _autoscaler_obstacle_key(scale_up: ScaleUpReport) -> Hashable:
@@ -321,7 +327,12 @@ def autoscaler_reaction_key(scale_up: ScaleUpReport | None) -> Hashable:
         return None
     common = scale_up.autoscaler, scale_up.adds, scale_up.obstacle
     if (event := scale_up.event) is not None:
-        return *common, event.reason, event.taint, event.mismatch
+        return *common, event.reason, event.taint_text, event.unmet_requirements_text
     forecast = scale_up.forecast
-    nearest = None if forecast.node else forecast.likeliest_group
-    return *common, forecast.trouble, forecast.reason, nearest and (nearest.name, nearest.reason)
+    nearest = None if forecast.expected_node else forecast.likeliest_group
+    return (
+        *common,
+        forecast.new_node_problem,
+        forecast.pod_ignored_reason,
+        nearest and (nearest.name, nearest.reason),
+    )

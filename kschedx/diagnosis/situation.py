@@ -65,7 +65,7 @@ class Situation(enum.StrEnum):
     FINISHED = "finished"
 
     @property
-    def finding(self) -> bool:
+    def is_problem(self) -> bool:
         """Whether the situation is a problem to report."""
         return self not in (Situation.FITS_NOW, Situation.ALREADY_PLACED, Situation.FINISHED)
 
@@ -134,8 +134,8 @@ def classify_attempt(
         return Situation.VOLUME_ELSEWHERE if waits_for_volume else Situation.ALREADY_PLACED
     if pod.terminating:
         return Situation.BEING_DELETED
-    if attempt.held is not None:  # the pod does not enter the scheduling queue
-        for cause in attempt.held.causes:
+    if attempt.pre_enqueue_rejection is not None:  # the pod does not enter the scheduling queue
+        for cause in attempt.pre_enqueue_rejection.causes:
             if type(cause) in _SITUATION_OF_HELD_POD:
                 return _SITUATION_OF_HELD_POD[type(cause)]
         return Situation.REJECTED_BEFORE_NODES
@@ -150,17 +150,17 @@ def _classify_tried(
         return Situation.SCHEDULER_ERROR
     if attempt.node_count == 0:
         return Situation.NO_NODES
-    if attempt.winners:
+    if attempt.best_nodes:
         # A node fits, but a plugin that is not modelled or the rest of a gang may hold the pod up.
-        undecided = attempt.may_reject or gang_of(attempt.pod.pod, cluster.snapshot)
+        undecided = attempt.unmodelled_filters or gang_of(attempt.pod.pod, cluster.snapshot)
         return Situation.NOT_CHECKED if undecided else Situation.FITS_NOW
     # `then` has the causes that remain on the nominated node once the victims are gone.
     if nomination is not None and nomination.victims and not nomination.then:
         return Situation.WAITING_FOR_TERMINATING
     if attempt.outcome is FilterResult.NOT_CHECKED:
         return Situation.NOT_CHECKED
-    # `prefilter` is a rejection before any node is checked, such as for an unbound claim.
-    return None if attempt.prefilter is None else Situation.REJECTED_BEFORE_NODES
+    # `prefilter_rejection` is a rejection before any node is checked, such as for an unbound claim.
+    return None if attempt.prefilter_rejection is None else Situation.REJECTED_BEFORE_NODES
 
 
 def classify_unschedulable(
@@ -180,7 +180,7 @@ def classify_unschedulable(
         return Situation.ROLLOUT_DEADLOCK
     if what_if.by_hand is not None:
         return Situation.PREEMPTION_BY_HAND
-    return _classify_by_causes(attempt.grouped, cluster)
+    return _classify_by_causes(attempt.grouped_traces, cluster)
 
 
 def _classify_by_causes(traces: Traces, cluster: ClusterView) -> Situation:
@@ -188,16 +188,16 @@ def _classify_by_causes(traces: Traces, cluster: ClusterView) -> Situation:
     # Each group has nodes whose causes differ only in amounts, so one example stands for all.
     groups_lacking_only_room = []
     for group in traces.alike:
-        causes = _certain_causes(group.example.causes)
+        causes = _certain_causes(group.first_trace.causes)
         if causes and all(map(_is_capacity_cause, causes)):
             groups_lacking_only_room.append(group)
     if not groups_lacking_only_room:
         return Situation.PLACEMENT_EXCLUDES_ALL
 
     for group in groups_lacking_only_room:
-        if any(map(exceeds_node, group.example.causes)):
+        if any(map(exceeds_node, group.first_trace.causes)):
             continue  # the pod asks for more than these nodes have in all
-        for name, node_causes in group.causes.items():
+        for name, node_causes in group.causes_by_node.items():
             if not _is_too_small(cluster.nodes[name], _certain_causes(node_causes)):
                 return Situation.FULL_NOW
     return Situation.TOO_SMALL

@@ -113,7 +113,7 @@ def accept_values_for(issues: Sequence[Issue]) -> list[str]:
             values.append(str(issue.code))
             continue
         for name in issue.objects:
-            values.append(f"{issue.code}={'/'.join(filter(None, name.parts))}")
+            values.append(f"{issue.code}={'/'.join(filter(None, name.as_tuple))}")
     distinct_values = list(dict.fromkeys(values))
     if len(distinct_values) <= _MAX_NAMED:
         return distinct_values

@@ -59,7 +59,7 @@ _NODE_CAPACITY: Final = {"cpu": "100k", "memory": "1Pi", "ephemeral-storage": "1
 _UNKNOWN_KINDS: Final = frozenset(
     kind.name
     for kind in kinds.ALL
-    if kind.custom or kind in kinds.DEVICE_KINDS or kind.type is StorageClass
+    if kind.is_custom or kind in kinds.DEVICE_KINDS or kind.type is StorageClass
 )
 """The kinds that nothing is assumed about. Whatever depends on them is reported as not checked."""
 _Rule = tuple[str, str, tuple[str, ...]]
@@ -71,7 +71,10 @@ _LabelChoices = Mapping[str, Sequence[str]]
 def assumed_cluster(change: ManifestChange, nodes: int) -> Snapshot:
     """Return a cluster that has all that the manifests need, with `nodes` nodes in each pool."""
     empty = Snapshot(
-        complete=True, not_asked=_UNKNOWN_KINDS, may_lack_fields=True, assumed_nodes=nodes
+        complete=True,
+        unrequested_kinds=_UNKNOWN_KINDS,
+        may_lack_fields=True,
+        invented_node_count=nodes,
     )
     pods = [pod for _, pod in _template_pods(change, empty)]
     in_manifests = {
@@ -102,7 +105,7 @@ def smaller_assumed_clusters(
     the pools of its workloads.
     """
     nodes = [NodeView(node) for node in cluster.all(Node).values()]
-    if len(nodes) <= cluster.assumed_nodes:
+    if len(nodes) <= cluster.invented_node_count:
         return  # there are no more nodes than one pool has
     pods_by_workload: dict[ObjectName, list[Pod]] = {}
     for name, pod in _template_pods(change, cluster):
@@ -117,7 +120,7 @@ def smaller_assumed_clusters(
         affinities = [RequiredNodeAffinity.of(pod) for pod in pods]
         pools = _pools_selected_by(pods)
         usable_count = sum(any(affinity.matches(node) for affinity in affinities) for node in nodes)
-        pool_nodes = _make_nodes(all_pods, pools, cluster.assumed_nodes)
+        pool_nodes = _make_nodes(all_pods, pools, cluster.invented_node_count)
         if usable_count <= len(pool_nodes):
             continue  # it can use no more nodes than its own pools have anyway
         # A pod that must run beside a pod of another pool does need that pool's nodes.
@@ -183,11 +186,13 @@ def with_base_installed(
     # The claims of the base keep their positions in the files, which invented claims do not have.
     claim_sources = {
         key: source
-        for key, source in base.written.sources.items()
+        for key, source in base.all_objects.sources.items()
         if key[0] is PersistentVolumeClaim
     }
     after = replace(
-        applied.after, unread=cluster.unread, sources={**applied.after.sources, **claim_sources}
+        applied.after,
+        unreadable_kinds=cluster.unreadable_kinds,
+        sources={**applied.after.sources, **claim_sources},
     )
 
     # A Job with a short ttlSecondsAfterFinished is gone before the next change is applied.
@@ -199,7 +204,7 @@ def with_base_installed(
         after = after.without_object(type(job), key_of(job))
 
     # `helm template` writes this comment. Helm annotates the objects that it installs.
-    is_from_helm = any(b"# Source: " in text for text in base.texts.values())
+    is_from_helm = any(b"# Source: " in text for text in base.content_by_file.values())
     if not is_from_helm:
         return after
     stored = (after.get(type(target.item), key_of(target.item)) for target in plan.targets)
@@ -208,8 +213,8 @@ def with_base_installed(
 
 def describe_assumed_cluster(cluster: Snapshot) -> str:
     """Return the note that says what the cluster is assumed to be."""
-    nodes = cluster.assumed_nodes
-    zones = min(cluster.assumed_nodes, len(_USUAL_LABELS[ZONE]))
+    nodes = cluster.invented_node_count
+    zones = min(cluster.invented_node_count, len(_USUAL_LABELS[ZONE]))
     per_pool = " for each node selector" if len(cluster.all(Node)) > nodes else ""
     return (
         f"assumed {format_count(nodes, 'node')} (--nodes) "
@@ -220,7 +225,7 @@ def describe_assumed_cluster(cluster: Snapshot) -> str:
 
 def lacks_assumed_node(finding: Finding, change: ManifestChange, cluster: Snapshot) -> bool:
     """Return whether a workload that can never be updated could be with more assumed nodes."""
-    if not cluster.assumed_nodes or finding.topic is not RiskTopic.NEVER_ROLLS:
+    if not cluster.invented_node_count or finding.topic is not RiskTopic.NEVER_ROLLS:
         return False
     pods = (pod for name, pod in _template_pods(change, cluster) if name == finding.object)
     return any(map(_is_limited_by_node_count, pods))

@@ -5,7 +5,7 @@ and doubts, which are things that could not be checked. Each has an origin, the 
 it, and becomes a `Finding` about that object. `compare_with_base` then sets aside the findings that
 the base has too. The base is the version of the manifests that was applied last (--base).
 
-An "assumed" cluster is the one that `check --no-cluster` invents; only it has `assumed_nodes`. A
+An "assumed" cluster is the one that `check --no-cluster` invents; only it has `invented_node_count`. A
 finding's `about` tells it from others of its rule and object. It is `NEXT_ROLLOUT` if the problem
 would only stop a later rollout. Its `suspects` are the fields that may be at fault.
 """
@@ -78,7 +78,9 @@ def find(
     """
     applied = ManifestApply.of(plan, plane).simulate()
     manifests = plan.manifests
-    analysis = NewPodAnalysis(applied, replace(options, undo=with_fixes, **option_changes))
+    analysis = NewPodAnalysis(
+        applied, replace(options, simulates_rollback=with_fixes, **option_changes)
+    )
     result = assess_manifests(analysis)
     places = places_of(plan.base or manifests) | places_of(manifests)
     findings = [
@@ -126,7 +128,7 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
     search = finding.search.shared if finding.search else None
     corrected = finding.search.corrected if finding.search else None
     is_cluster_assumed = lacks_node or bool(
-        search and search.applied and search.applied.before.assumed_nodes
+        search and search.applied and search.applied.before.invented_node_count
     )
     if finding.topic is RiskTopic.POD_REFUSED:
         # A quota or a level of Pod Security is never assumed, but comes from the manifests.
@@ -140,11 +142,11 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
         fixes = ChangeFixes.of(advice)
         values = () if corrected else corrected_values(finding, search)
         finding = replace(
-            finding, fixes=fixes.items, rejected_fixes=fixes.rejected, correction=values
+            finding, fixes=fixes.items, rejected_fixes=fixes.rejected, corrected_values=values
         )
         if (
             isinstance(finding.facts, AssessedRollout)
-            and finding.facts.result.rollout.outcome.finding
+            and finding.facts.result.worst_rollout.outcome.is_problem
         ):
             finding = _refine_stuck_rollout(finding, fixes)
     return replace(finding, facts=None, search=None)
@@ -156,13 +158,13 @@ def _refine_stuck_rollout(finding: Finding, fixes: ChangeFixes) -> Finding:
     A row is added on the obstacle that would come next. The fields of the update strategy stay
     among the suspects only if a fix with another strategy works, or if the next rollout is meant.
     """
-    if fixes.later_obstacle:
-        finding = finding.with_rows(fixes.later_obstacle)
+    if fixes.later_obstacle_row:
+        finding = finding.with_rows(fixes.later_obstacle_row)
     edits = (edit for fix in fixes.items if fix.solves_problem for edit in fix.edits)
     if finding.about == NEXT_ROLLOUT or any(edit.changes_strategy for edit in edits):
         return finding
-    suspects = tuple(suspect for suspect in finding.suspects if suspect not in STRATEGY)
-    return replace(finding, suspects=suspects)
+    suspects = tuple(suspect for suspect in finding.suspect_fields if suspect not in STRATEGY)
+    return replace(finding, suspect_fields=suspects)
 
 
 def _is_refused_change(finding: Finding) -> bool:
@@ -172,7 +174,7 @@ def _is_refused_change(finding: Finding) -> bool:
 
 def _doubt_if_field_may_be_kept(finding: Finding, manifests: Manifests) -> Finding:
     """Turn a refused change into a doubt, if the deploy tool may leave that field as it is."""
-    deployer = manifests.deployer(finding.object.parts)
+    deployer = manifests.deployer(finding.object.as_tuple)
     tool = deployer.tool
     if not tool or not _is_refused_change(finding):
         return finding
@@ -187,7 +189,7 @@ def _doubt_if_field_may_be_kept(finding: Finding, manifests: Manifests) -> Findi
 def _doubt_if_job_may_be_gone(finding: Finding, plan: ApplyPlan) -> Finding:
     """Turn the refused change of a Job into a doubt, if the Job may have deleted itself."""
     # A real cluster shows whether the Job still exists.
-    if not (plan.before.assumed_nodes and _is_refused_change(finding)):
+    if not (plan.before.invented_node_count and _is_refused_change(finding)):
         return finding
     seconds = seconds_until_deleted(finding.object, plan.base)
     if seconds is None:
@@ -224,8 +226,11 @@ def _with_variables_doubted(
     """
     if manifests is None or not any(map(applies, findings)):
         return findings
-    as_read = manifests.as_read or manifests
-    if not any(b"${" in text for text in (*as_read.texts.values(), *as_read.rendered.values())):
+    as_read = manifests.with_real_positions or manifests
+    if not any(
+        b"${" in text
+        for text in (*as_read.content_by_file.values(), *as_read.rendered_json_by_file.values())
+    ):
         return findings  # a shortcut, since finding the fields takes a YAML parser
     # Only the fixes of a rollout show whether its strategy is the field at fault.
     findings = [add_fixes(f) if f.topic is RiskTopic.DEADLOCK else f for f in findings]
@@ -258,7 +263,7 @@ def merge_removal_cases(
     different error for the same object.
     """
     if_kept, if_removed = removals.conditions
-    removing = [finding for finding in removing if not finding.about_input]
+    removing = [finding for finding in removing if not finding.is_about_unchecked_input]
     merged = {finding.key: finding for finding in removing if finding.rule == NOT_CHECKED}
     merged |= {finding.key: finding for finding in keeping if not is_error(finding)}
     for finding in _errors_of_one_case(keeping, removing, if_kept, removals):
@@ -306,7 +311,7 @@ def _errors_of_one_case(
                 headline,
                 finding.label,
                 (*(row.as_detail() for row in with_fixes.rows), *removals.rows),
-                suspects=with_fixes.suspects,
+                suspect_fields=with_fixes.suspect_fields,
                 about="removals",
                 grounds=finding.grounds,
             )
@@ -328,12 +333,13 @@ def compare_with_base(
     base_plan = plan_apply(base_change, plan.before, plan.sync.release)
     suspected = {finding.object for finding in findings if finding.topic in _ONLY_IF_SUSPECTED}
     base_findings, applied_base = find(
-        base_plan, with_fixes=False, suspected=suspected, tests_possible_rollouts=False
+        base_plan, with_fixes=False, also_tested_workloads=suspected, tests_possible_rollouts=False
     )
     base_findings = [
         finding
         for finding in base_findings
-        if not finding.about_input and not _loses_data_again(finding, change.base, plan.manifests)
+        if not finding.is_about_unchecked_input
+        and not _loses_data_again(finding, change.base, plan.manifests)
     ]
     base_errors = list(filter(is_error, base_findings))
     comparison = ErrorComparison(base_plan, plan)
@@ -359,7 +365,7 @@ def compare_with_base(
             for finding in new
             if any(comparison.is_same_error(old, finding) for old in base_errors)
         ]
-        if plan.before.assumed_nodes:
+        if plan.before.invented_node_count:
             inherited += (
                 finding for finding in new if _is_deadlock_of_base(finding, base_findings)
             )
@@ -390,8 +396,8 @@ def _loses_data_again(finding: Finding, base: Manifests, manifests: Manifests) -
     """
     if finding.topic is not RiskTopic.RECREATED_CLAIM or finding.object is None:
         return False
-    old = base.documents.get(finding.object.parts)
-    new = manifests.documents.get(finding.object.parts)
+    old = base.documents.get(finding.object.as_tuple)
+    new = manifests.documents.get(finding.object.as_tuple)
     return old is not None and new is not None and old.value != new.value
 
 
@@ -404,7 +410,7 @@ def _is_deadlock_of_base(finding: Finding, base_findings: Sequence[Finding]) -> 
         if not is_about_next_rollout or not old.assessment.risks:
             continue
         # The reason counts as the same unless the new finding blames a further field.
-        if not old.suspects or set(finding.suspects) <= set(old.suspects):
+        if not old.suspect_fields or set(finding.suspect_fields) <= set(old.suspect_fields):
             return True
     return False
 
@@ -420,8 +426,8 @@ def _hiding_findings(
     whose manifest has changed. The third are the workloads that are already failing.
     """
     recurring_objects = {ObjectName.of(hook.item) for hook in manifests.hooks}
-    recurring_objects |= {target.shown_name for target in base.targets if target.overwrites}
-    base_objects = base.manifests.written
+    recurring_objects |= {target.shown_name for target in base.targets if target.overwritten_fields}
+    base_objects = base.manifests.all_objects
     changed_objects = {
         ObjectName.of(item)
         for item in manifests.items
@@ -462,7 +468,7 @@ def _errors_on_top_of_base(
     not_running = {finding.object for finding in findings if finding.topic.prevents_scheduling}
     created: dict[ObjectName, Target] = {}
     for target in applied_base.targets:
-        is_missing = target.before is None and target.replaces is None
+        is_missing = target.before is None and target.replaced_object is None
         # A Job that deletes itself is missing because it has run, not because the snapshot is old.
         if is_missing and seconds_until_deleted(target.shown_name, change.base) is None:
             created[target.shown_name] = target
@@ -470,12 +476,17 @@ def _errors_on_top_of_base(
         return []
 
     # The simulation leaves out a workload whose pods are refused, so add it here.
-    left_out = (target for name, target in created.items() if name in applied_base.scenario.refused)
+    left_out = (
+        target
+        for name, target in created.items()
+        if name in applied_base.scenario.refusals_by_workload
+    )
     cluster = applied_base.after.with_objects(workloads_of(left_out))
     plan = plan_apply(change, cluster, applied_base.control_plane.server, assume_removal=True)
     updates = (target for target in plan.targets if target.shown_name in created)
     if not any(
-        update.refused or (update.change == CHANGED and update.shown_name not in not_running)
+        update.refused_fields
+        or (update.difference == CHANGED and update.shown_name not in not_running)
         for update in updates
     ):
         return []
@@ -500,7 +511,7 @@ def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
     apply writes nothing.
     """
     writes = applied.plan.sync.writes
-    changed_workloads = (target.shown_name for target in applied.changed)
+    changed_workloads = (target.shown_name for target in applied.changed_targets)
     changed_objects = (name for name, write in writes.items() if not write.is_unchanged)
     fallback = next(chain(changed_workloads, changed_objects, writes), None)
 
@@ -530,8 +541,10 @@ def _in_terms_of_manifest(issue: Issue, applied: SimulatedApply) -> Issue:
 def _with_note_on_replicas(origin: RiskOrigin, topic: RiskTopic, target: Target) -> RiskOrigin:
     """Add a note if the workload was tested with an autoscaler's replicas, not the manifest's."""
     depends_on_replicas = topic.prevents_scheduling or topic.is_conditional
-    # `dip` is set if the apply lowers the replicas until the autoscaler raises them again.
-    is_next_rollout_with_dip = origin.about == NEXT_ROLLOUT and target.dip is not None
+    # `replicas_during_dip` is set if the apply lowers the replicas until the autoscaler raises them again.
+    is_next_rollout_with_dip = (
+        origin.about == NEXT_ROLLOUT and target.replicas_during_dip is not None
+    )
     if not target.is_autoscaled or not depends_on_replicas or is_next_rollout_with_dip:
         return origin
     assert target.scaling is not None
@@ -541,10 +554,13 @@ def _with_note_on_replicas(origin: RiskOrigin, topic: RiskTopic, target: Target)
 def _point_at_custom_resource(origin: RiskOrigin, applied: SimulatedApply) -> RiskOrigin:
     """Make a risk of an operator's pods point at the fields of its custom resource."""
     for change in applied.plan.resource_changes:
-        if change.shown == origin.object and change.target is not None:
+        if change.shown_name == origin.object and change.target is not None:
             pods = applied.for_new_pods.pods(change.target)
             # A resource can have several sets of pods. The first failing pod shows which to blame.
             waiting = [live.pod.name for live in pods if not live.node][:1]
             refused = islice(applied.refused_pods(change.target, origin.refusal), 1)
-            return replace(origin, suspects=change.translate(origin.suspects, waiting or refused))
+            return replace(
+                origin,
+                suspect_fields=change.to_resource_fields(origin.suspect_fields, waiting or refused),
+            )
     return origin

@@ -41,7 +41,7 @@ class FinishedChange(Protocol):
     """The outcome of a rollout, a drain or any other change."""
 
     @property
-    def finding(self) -> bool:
+    def is_problem(self) -> bool:
         """Whether the outcome is a problem, such as a change that gets stuck."""
 
 
@@ -69,7 +69,7 @@ class Strictness(Record):
         level = next((level for level in _STRICTEST_FIRST if level in given), FailOn.ERROR)
         return cls(level, HARM in given, RISK in given, UNSAFE in given)
 
-    def accepting(self, more: Iterable[Acceptance]) -> Self:
+    def with_accepted(self, more: Iterable[Acceptance]) -> Self:
         """Return a copy with further values of --accept."""
         return replace(self, accepted=(*self.accepted, *more))
 
@@ -134,5 +134,5 @@ class Strictness(Record):
         """Return the exit code of a simulation. A refused command counts as unusable input."""
         if outcome is ChangeOutcome.REFUSED:
             return EXIT_INPUT_UNUSABLE
-        fails = self.fails(is_error=outcome.finding, harms=harms, assessment=assessment)
+        fails = self.fails(is_error=outcome.is_problem, harms=harms, assessment=assessment)
         return EXIT_FINDING if fails else 0

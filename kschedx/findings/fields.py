@@ -1,6 +1,6 @@
 """Finds the line in the manifests that a finding of `kschedx check` should point at.
 
-A finding lists the fields that may be at fault (`suspects`), such as the pod's nodeSelector. This
+A finding lists the fields that may be at fault (`suspect_fields`), such as the pod's nodeSelector. This
 module looks them up in the text of the files, so that the report can quote the line. It also gives
 the position at which each object begins.
 """
@@ -35,20 +35,24 @@ def places_of(manifests: Manifests) -> dict[ObjectName, Source | None]:
 def with_fields(findings: Iterable[Finding], manifests: Manifests) -> Iterator[Finding]:
     """Yield each finding with `field` set to the manifest field that is at fault, or to None.
 
-    That is the first of the finding's candidate fields (`suspects`) that the manifests contain.
+    That is the first of the finding's candidate fields (`suspect_fields`) that the manifests contain.
     A finding without such a field keeps the one that it has.
     """
     # This imports PyYAML, which JSON input does not otherwise need.
     from kschedx.input.files.field_positions import ManifestText
 
     # With --stdin-filename, only `as_read` has the real line numbers.
-    as_read = manifests.as_read or manifests
+    as_read = manifests.with_real_positions or manifests
     sources = places_of(as_read)
 
     @cache
     def texts_of(file: str) -> list[ManifestText]:
         """Return what kschedx has rendered from the file, and the file's own text."""
-        contents = (texts[file] for texts in (as_read.rendered, as_read.texts) if file in texts)
+        contents = (
+            texts[file]
+            for texts in (as_read.rendered_json_by_file, as_read.content_by_file)
+            if file in texts
+        )
         return [ManifestText(file, content) for content in contents]
 
     def find_field(suspect: SuspectField, name: ObjectName) -> ManifestField | None:
@@ -74,6 +78,7 @@ def with_fields(findings: Iterable[Finding], manifests: Manifests) -> Iterator[F
 
     for finding in findings:
         fields = (
-            find_field(suspect, suspect.object or finding.object) for suspect in finding.suspects
+            find_field(suspect, suspect.object or finding.object)
+            for suspect in finding.suspect_fields
         )
         yield replace(finding, field=next(filter(None, fields), finding.field))

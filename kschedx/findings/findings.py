@@ -136,7 +136,7 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
     """The best few fixes, in the order in which to try them."""
     rejected_fixes: tuple[RejectedFix, ...] = ()
     """One example of each kind of edits that a rule has left out."""
-    correction: Hidden[tuple[tuple[str, str | int | None], ...]] = ()
+    corrected_values: Hidden[tuple[tuple[str, str | int | None], ...]] = ()
     """The (key, value) pairs that the first fix writes into the manifest, if it is that simple.
 
     Each key is the field at fault, or a field beside it. A value of None removes the field.
@@ -150,7 +150,7 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
 
     It is set only for input that must be rendered first, such as a Helm chart.
     """
-    about_input: Hidden[bool] = False
+    is_about_unchecked_input: Hidden[bool] = False
     """Whether the finding is about input that cannot be checked, which --base never hides."""
     rule: str
     """The code of the rule, such as "unschedulable". Codes never change."""
@@ -162,7 +162,7 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
     topic: Hidden[RiskTopic] = RiskTopic.OTHER
     assessment: Hidden[Assessment] = Assessment()
     """The doubt or the risks behind the finding. One object can put several workloads at risk."""
-    at_most: Hidden[Severity | None] = None
+    lowered_severity: Hidden[Severity | None] = None
     """A lower severity to use instead of the rule's, unless the settings give one; else None."""
     is_new: Hidden[bool] = True
     """False if the cause existed before the change, and is reported because it affects it."""
@@ -173,16 +173,18 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
         return lasting_losses(self.effects)
 
     @property
-    def leaves_unchecked(self) -> bool:
+    def leaves_object_unchecked(self) -> bool:
         """Whether the finding says that it is unknown if its object gets its pods."""
         return any(doubt.is_about_outcome for doubt in self.assessment.doubts)
 
     def as_warning(self, note: str) -> Finding:
         """Lower an error to a warning, unless the settings say otherwise. `note` says why."""
-        return replace(self, rows=(*self.rows, Row(Label.NOTE, note)), at_most=Severity.WARNING)
+        return replace(
+            self, rows=(*self.rows, Row(Label.NOTE, note)), lowered_severity=Severity.WARNING
+        )
 
     @property
-    def points_at(self) -> Source | None:
+    def reported_position(self) -> Source | None:
         """The position of the field at fault, or else that of the object; None if unknown."""
         return self.place if self.field is None else self.field.place
 
@@ -196,7 +198,7 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
         return hashlib.sha256("\0".join(self.key).encode()).hexdigest()[:32]
 
     @property
-    def order(self) -> tuple[str | int, ...]:
+    def sort_key(self) -> tuple[str | int, ...]:
         """The sort key: the most severe first, and then by position in the files."""
         place = self.place or Source("")
         severity = list(Severity).index(self.severity)

@@ -21,7 +21,7 @@ def seconds_until_deleted(name: ObjectName, base: Manifests | None) -> int | Non
 
     Return None if the Job is never deleted, or if `name` is not a Job of the base.
     """
-    manifest = base.documents.get(name.parts) if base else None
+    manifest = base.documents.get(name.as_tuple) if base else None
     if manifest is None or name.kind != Job.kind_name:
         return None
     if value_at(manifest.value, "spec.suspend"):  # it never finishes

@@ -43,7 +43,8 @@ _NAME_IN_TEMPLATE: Final = ("spec", "template", "metadata", "name")
 def gitops_findings(manifests: Manifests) -> list[Finding]:
     """Return a finding for each field at fault in the objects of Argo CD and Flux."""
     written = {
-        (each.source.file, each.kind, each.item.name) for each in manifests.documents.values()
+        (each.source.file, each.kind, each.metadata_object.name)
+        for each in manifests.documents.values()
     }
     findings: dict[object, Finding] = {}
     for item in manifests.gitops_objects:
@@ -73,7 +74,7 @@ def _tool_of(item: GitOpsObject) -> str:
 
 def _may_be_partial(item: GitOpsObject, faults: list[GitOpsFault]) -> bool:
     """Return whether an object may well be a patch, or a base that patches complete."""
-    if item.is_final:
+    if item.is_applied_as_is:
         return False
     # Flux applies its own objects, often with patches that add defaults to all of them. Without
     # such patches, an object that lacks only a single field is probably meant whole.
@@ -84,8 +85,8 @@ def _may_be_partial(item: GitOpsObject, faults: list[GitOpsFault]) -> bool:
 def _may_be_filled_in(fault: GitOpsFault) -> bool:
     """Return whether the fault is that a field is missing or empty."""
     violation = fault.violation
-    is_empty = violation.subject == "" or violation.lacks_value
-    return violation.is_absence or is_empty
+    is_empty = violation.judged_value == "" or violation.lacks_value
+    return violation.is_missing_field or is_empty
 
 
 def _of_generated(
@@ -94,7 +95,7 @@ def _of_generated(
     """Yield the further faults of a set's Applications, each with the Application's name."""
     reported = {fault.violation.segments for fault in own_faults}
     names = Counter[str]()
-    for application in item.generated:
+    for application in item.generated_applications:
         name = printable(text_at(application, "metadata.name"))
         names[name] += 1
         faults = faults_in_generated(application) if names[name] == 1 else []
@@ -116,12 +117,14 @@ def _finding_for(item: GitOpsObject, fault: GitOpsFault, about: str, application
         headline = f"{name} has a field that {tool} does not know"
         origin = RiskOrigin(name, headline, label, (Row(Label.WHY, why),), about=about)
         risk = risk_of_refusal(RiskTopic.UNKNOWN_FIELD, origin)
-        return replace(finding_of(risk), place=item.source, field=field, at_most=Severity.WARNING)
+        return replace(
+            finding_of(risk), place=item.source, field=field, lowered_severity=Severity.WARNING
+        )
 
     doubt = ""
     if item.has_default_values:
         doubt = _MAY_GET_VALUES
-    elif not item.is_final and (
+    elif not item.is_applied_as_is and (
         _may_be_filled_in(fault) or (tool == "Flux" and item.may_be_overridden)
     ):
         doubt = _MAY_BE_PATCHED

@@ -297,7 +297,7 @@ def finding_of(issue: Issue, *others: Issue) -> Finding:
         rule=rule.code,
         topic=topic,
         assessment=Assessment.of_issues(issues),
-        at_most=at_most,
+        lowered_severity=at_most,
     )
 
 
@@ -309,7 +309,7 @@ def is_error(finding: Finding) -> bool:
 
 def outcome_of(finding: Finding) -> CheckOutcome:
     """Return what the finding says about this change, as opposed to later rollouts and drains."""
-    if finding.leaves_unchecked:  # it is unknown whether the object gets its pods
+    if finding.leaves_object_unchecked:  # it is unknown whether the object gets its pods
         return CheckOutcome.NOT_CHECKED
     if finding.about == NEXT_ROLLOUT or finding.topic is RiskTopic.DROPPED_FIELD:
         return CheckOutcome.PASSES  # this apply succeeds, although the finding may be an error

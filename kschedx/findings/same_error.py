@@ -41,7 +41,7 @@ class ErrorComparison(Record):
         """Return whether both are about one object, and have the same cause, under any rule."""
         if (old.object, old.grounds) != (new.object, new.grounds):
             return False
-        if not (old.object.parts in self.base.manifests.documents or old.grounds.is_complete):
+        if not (old.object.as_tuple in self.base.manifests.documents or old.grounds.is_complete):
             return False  # nothing shows that it is unchanged
         return list(_inputs_of(old, self.base)) == list(_inputs_of(old, self.plan))
 
@@ -51,7 +51,7 @@ def _inputs_of(error: Finding, plan: ApplyPlan) -> Iterator[object]:
     manifests = plan.manifests
     grounds = error.grounds
     ignored = _CONTENT if error.topic.prevents_scheduling else _CONTENT | _SIZE
-    for field in grounds.fields or (() if grounds.is_complete else error.suspects):
+    for field in grounds.fields or (() if grounds.is_complete else error.suspect_fields):
         values = _values_of(field, error, manifests)
         yield [_without(ignored, value) for value in values if value is not None]  # null is unset
     if grounds.is_complete:
@@ -68,14 +68,14 @@ def _inputs_of(error: Finding, plan: ApplyPlan) -> Iterator[object]:
     yield {
         (kind, namespace, name): _without(ignored, manifest.value)
         for (kind, namespace, name), manifest in manifests.documents.items()
-        if (kind, namespace, name) == error.object.parts or manifest.kind in _POLICY_KINDS
+        if (kind, namespace, name) == error.object.as_tuple or manifest.kind in _POLICY_KINDS
     }
 
 
 def _values_of(field: SuspectField, error: Finding, manifests: Manifests) -> Iterator[Any]:
     """Yield each value that the manifests have in a field of the error."""
     name = field.object or error.object
-    if manifest := manifests.documents.get(name.parts):
+    if manifest := manifests.documents.get(name.as_tuple):
         for path in field.paths_in(name.kind):
             yield from _values_at(manifest.value, path)
 

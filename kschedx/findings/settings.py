@@ -36,7 +36,7 @@ class CheckSettings(Record):
 
     severities: Mapping[str, Severity] = field(default_factory=dict)
     """The severities that replace the default ones, by the code of the rule."""
-    disabled: frozenset[str] = frozenset()
+    disabled_rules: frozenset[str] = frozenset()
     """The codes of the rules whose findings are not reported."""
     fail_on: Strictness = Strictness()
     baseline: str | None = None
@@ -57,16 +57,16 @@ class CheckSettings(Record):
     def accepting(self, values: Sequence[str]) -> Self:
         """Return the settings with the values of --accept added. Raises UsageError."""
         accepted = (Acceptance.parse(value, "--accept") for value in values)
-        return replace(self, fail_on=self.fail_on.accepting(accepted))
+        return replace(self, fail_on=self.fail_on.with_accepted(accepted))
 
     def apply_to(self, findings: Iterable[Finding]) -> list[Finding]:
         """Return the findings of the enabled rules, each with its final severity."""
         enabled = []
         for finding in findings:
-            if finding.rule in self.disabled:
+            if finding.rule in self.disabled_rules:
                 continue
-            # `at_most` is the lower severity of a mild case. The user's setting wins over it.
-            default_severity = finding.at_most or RULE_BY_CODE[finding.rule].severity
+            # `lowered_severity` is the lower severity of a mild case. The user's setting wins over it.
+            default_severity = finding.lowered_severity or RULE_BY_CODE[finding.rule].severity
             severity = self.severities.get(finding.rule, default_severity)
             enabled.append(replace(finding, severity=severity))
         return enabled
@@ -84,12 +84,12 @@ class CheckSettings(Record):
         new_severities = dict(_parse_severity_option(text) for text in severities)
         newly_disabled = {_parse_rule_code(name, "--disable", UsageError) for name in disabled}
         # --fail-on replaces the file's failOn, but keeps what the file accepts.
-        strictness = Strictness.of(fail_on).accepting(self.fail_on.accepted)
+        strictness = Strictness.of(fail_on).with_accepted(self.fail_on.accepted)
         return replace(
             self,
             severities={**self.severities, **new_severities},
             # --severity enables a rule again that the file has disabled.
-            disabled=(self.disabled - new_severities.keys()) | newly_disabled,
+            disabled_rules=(self.disabled_rules - new_severities.keys()) | newly_disabled,
             fail_on=strictness if fail_on else self.fail_on,
             baseline=self.baseline if baseline is None else baseline,
             node_loss=self.node_loss or node_loss,
@@ -125,7 +125,7 @@ def settings_from(value: Any, name: str) -> CheckSettings:
     accepted = (
         Acceptance.parse(str(code), f"{name}: check.accept", KschedxError) for code in codes
     )
-    fail_on = _parse_fail_on(check.get("failOn", []), name).accepting(accepted)
+    fail_on = _parse_fail_on(check.get("failOn", []), name).with_accepted(accepted)
     if not isinstance(baseline := check.get("baseline"), str | None):
         raise _invalid_settings(name, "check.baseline is not a path")
     if not isinstance(node_loss := check.get("nodeLoss", False), bool):

@@ -43,7 +43,7 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
     """
     for item in unchecked.unrendered:
         name = ObjectName(item.tool, "", item.folder)
-        origin = not_checked_origin(name, item.why or MUST_BE_RENDERED, "")
+        origin = not_checked_origin(name, item.failure_reason or MUST_BE_RENDERED, "")
         finding = _finding_on_input(_not_rendered_doubt(origin), item.source, item.render_command)
         if item.lacks_path:
             finding = _with_fix(finding, _FIX_FOR_MISSING_PATH, "the finding goes away")
@@ -64,7 +64,7 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
     for skipped in unchecked.skipped:
         name = ObjectName(skipped.kind, skipped.namespace, skipped.name)
         doubt = Doubt.of(not_checked_origin(name, skipped.why, "skipped"), DoubtCode.NOT_READ)
-        finding = _finding_on_input(doubt, skipped.source, skipped.arguments)
+        finding = _finding_on_input(doubt, skipped.source, skipped.render_command)
         yield _with_remedy(finding, skipped.remedy)
 
     for resource in unchecked.custom_resources:
@@ -106,4 +106,4 @@ def _finding_on_input(doubt: Doubt, place: Source | None, renderer: Sequence[str
     is none. The finding then suggests piping its output into `kschedx check`.
     """
     command = pipe_into_check_command(renderer) if renderer else NO_COMMAND
-    return replace(finding_of(doubt), place=place, command=command, about_input=True)
+    return replace(finding_of(doubt), place=place, command=command, is_about_unchecked_input=True)

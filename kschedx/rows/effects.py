@@ -36,9 +36,9 @@ _HARMS: Final[Mapping[tuple[str, str], Callable[[Effect], object]]] = {
     ("stays short", "stay short"): lambda effect: effect.always_ends_with_fewer_pods,
     ("may stay short", "may stay short"): lambda effect: effect.ends_with_fewer_pods,
     ("is down for {down}", "are down for up to {down}"): lambda effect: (
-        effect.goes_down and not effect.lowest.max
+        effect.has_outage and not effect.lowest.max
     ),
-    ("may be down for {down}", "may be down for up to {down}"): lambda effect: effect.goes_down,
+    ("may be down for {down}", "may be down for up to {down}"): lambda effect: effect.has_outage,
     ("falls below its budget", "fall below their budgets"): lambda effect: effect.broken_budgets,
     ("is preempted", "are preempted"): lambda effect: (
         effect.disruptions == (Disruption.PREEMPTED,) and effect.evicted.min
@@ -71,7 +71,7 @@ class EffectTable(Record):
     """The Ready pods of the workloads that a change touches, the worst first."""
 
     lines: tuple[EffectLine, ...] = ()
-    rest: tuple[str, ...] = ()
+    hidden_line_summaries: tuple[str, ...] = ()
     """For each kind of harm, a sentence on the workloads that only --details lists."""
 
     @property
@@ -98,7 +98,9 @@ def effect_table(
     """
     if risks is None:
         risks = {e.owner: () for e in effects if e.is_serious and e.is_bystander}
-    subjects = [effect for effect in effects if effect.is_subject and effect.owner not in risks]
+    subjects = [
+        effect for effect in effects if effect.is_change_target and effect.owner not in risks
+    ]
     if not risks and len(effects) == len(subjects) <= 1:
         return EffectTable()
     at_risk = [effect for effect in effects if effect.owner in risks]
@@ -166,7 +168,7 @@ def _summarize_hidden(hidden: Sequence[Effect], at_risk: Container[Owner]) -> It
 
 def _only_dips(effect: Effect) -> bool:
     """Return whether a workload has fewer Ready pods for a time, and suffers nothing worse."""
-    return effect.dips and not (effect.is_serious or effect.ends_with_fewer_pods)
+    return effect.has_ready_pod_drop and not (effect.is_serious or effect.ends_with_fewer_pods)
 
 
 def _describe_longest_dip(effects: Sequence[Effect]) -> str:
@@ -215,7 +217,7 @@ def loss_clause(effects: Sequence[Effect]) -> str:
     sure_count = sum(effect.always_ends_with_fewer_pods for effect in harmed)
     workloads = format_range(sure_count, len(harmed), format_count(len(harmed), "workload"))
     verb = "end" if sure_count else "may end"
-    if down := [effect for effect in harmed if effect.ends_down]:
+    if down := [effect for effect in harmed if effect.ends_with_no_ready_pod]:
         surely_down = [effect for effect in down if not effect.after.max]
         names = (
             _join_few_workloads(surely_down)
@@ -239,9 +241,9 @@ def describe_end_state(effect: Effect) -> str:
     if effect.workload.kind == BARE_POD:
         fate = "has no controller and does not" if effect.always_ends_with_fewer_pods else "may not"
         return f"{name} {fate} come back"
-    if effect.failure:
+    if effect.failure_reason:
         verb = "fails" if effect.always_ends_with_fewer_pods else "may fail"
-        return f"{name} {verb} for good: {effect.failure}"
+        return f"{name} {verb} for good: {effect.failure_reason}"
     if not effect.always_ends_with_fewer_pods:
         after = Range.of(after.min)  # "may end with" names only the worst case
     count = f"{format_range(after.min, after.max)} of {effect.before} pods Ready"

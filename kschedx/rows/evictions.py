@@ -7,7 +7,7 @@ of events are simulated, so the numbers range from `fewest` to `most`.
 
 A loss's `of` is the number of the workload's pods that had a node, and `fewest_pending` to
 `most_pending` of the evicted ones get none again. `harm_to_name` is the harm whose victims the
-answer names. An outcome `has_range` if its victims depend on the order of events.
+answer names. An outcome `has_varying_victims` if its victims depend on the order of events.
 """
 
 from collections.abc import Iterator, Sequence
@@ -56,7 +56,7 @@ def eviction_rows(
     describe = _victims_and_fates if with_fates else _only_victims
     victims = describe(outcome, naming)
     for text in (*victims, *_describe_budgets(outcome, naming)):
-        yield Row(label, text, is_computed=True)
+        yield Row(label, text, is_from_simulation=True)
     yield from _doubt_rows(outcome, naming)
 
 
@@ -72,9 +72,9 @@ def rows_beside_table(outcome: Outcome, naming: Naming) -> Iterator[Row]:
             restart_group,
         ),
     ):
-        yield Row(Label.PREEMPTION, text, is_computed=True)
+        yield Row(Label.PREEMPTION, text, is_from_simulation=True)
     for text in _describe_budgets(outcome, naming):
-        yield Row(Label.PREEMPTION, text, is_detail=True, is_computed=True)
+        yield Row(Label.PREEMPTION, text, is_detail=True, is_from_simulation=True)
     yield from _doubt_rows(outcome, naming)
 
 
@@ -89,7 +89,7 @@ def rows_beside_victims(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     cascade = _CASCADE if outcome.cascades else ""
     restart_group = restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
     for text in filter(None, (cascade, restart_group, *_describe_budgets(outcome, naming))):
-        yield Row(Label.PREEMPTION, text, is_computed=True)
+        yield Row(Label.PREEMPTION, text, is_from_simulation=True)
     yield from _doubt_rows(outcome, naming)
 
 
@@ -100,7 +100,7 @@ def _only_victims(outcome: Outcome, naming: Naming) -> Iterator[str]:
 
 def _doubt_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the rows on what could not be checked about the evictions."""
-    if outcome.victims and not naming.cluster.snapshot.read(PodDisruptionBudget):
+    if outcome.victims and not naming.cluster.snapshot.was_read(PodDisruptionBudget):
         yield Row(Label.UNSURE, "disruption budgets were not read")
     if not all(loss.is_known for loss in outcome.harm_for_returning_pods.losses):
         yield Row(Label.UNSURE, "whether the evicted pods come back was not checked")
@@ -113,12 +113,12 @@ def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
         have = inflect(harm.most, "pod has", "pods have")
         at_most = " at most" if len(harm.priorities) > 1 else ""
         text = f"the evicted {have} priority {harm.priorities[-1]}{at_most}"
-        yield Row(Label.PREEMPTION, text, is_computed=True)
+        yield Row(Label.PREEMPTION, text, is_from_simulation=True)
 
 
 def all_victims(outcome: Outcome, naming: Naming) -> str:
     """Return who is preempted in one phrase, such as "evicts 5 pods of a, b and c"."""
-    return f"evicts {describe_victims(outcome.harm_to_name, naming, varies=outcome.has_range)}"
+    return f"evicts {describe_victims(outcome.harm_to_name, naming, varies=outcome.has_varying_victims)}"
 
 
 def describe_victims(harm: Harm, naming: Naming, *, varies: bool = False) -> str:
@@ -201,10 +201,10 @@ def _describe_fate(loss: Loss, effect: Effect | None) -> str:
     """Return the end of a text on one workload's evictions, which says whether it comes back."""
     if loss.workload.kind == BARE_POD:
         return ", which has no controller and would not come back"
-    if effect and effect.failure:
+    if effect and effect.failure_reason:
         # After "may evict", the sentence is about the worst case already.
         verb = "fails" if loss.fewest_pending or not loss.fewest else "may fail"
-        return f", and the {loss.workload.kind} {verb} for good: {effect.failure}"
+        return f", and the {loss.workload.kind} {verb} for good: {effect.failure_reason}"
     if loss.were_pending:
         return f" after {inflect(loss.most, 'it has', 'they have')} started"
     if loss.most_pending >= loss.of and (loss.fewest_pending >= loss.of or loss.of == 1):
@@ -216,7 +216,7 @@ def _describe_fate(loss: Loss, effect: Effect | None) -> str:
         return f", and {format_range(fewest, loss.most_pending)} would stay Pending"
     if not loss.is_known:
         return ""
-    if effect and effect.goes_down and effect.down_seconds:
+    if effect and effect.has_outage and effect.down_seconds:
         verb = "may be" if loss.fewest and effect.lowest.max else "is"
         return f", which {verb} down for about {format_rounded(effect.down_seconds)}"
     return f", and {inflect(loss.most, 'it comes', 'they come')} back"
@@ -237,7 +237,7 @@ def _describe_chance(harm: Harm, outcome: Outcome, naming: Naming) -> Iterator[s
     named = {loss.workload for loss in outcome.harm_for_returning_pods.losses}
     at_risk = [name for name in outcome.evicted_instead if name not in named]
     others = join_few_names([_describe_pods_of(name, naming) for name in at_risk], "or")
-    if outcome.has_range and harm.may_hit_any:
+    if outcome.has_varying_victims and harm.may_hit_any:
         others = "any pod of lower priority"
     # The line on the remaining workloads has no numbers, so the others do not add up to the total.
     hides_total = len(harm.losses) > _MAX_LINES and harm.fewest < harm.most
@@ -265,9 +265,9 @@ def _describe_lost_work(harm: Harm, naming: Naming) -> Iterator[str]:
 
 def _describe_budgets(outcome: Outcome, naming: Naming) -> Iterator[str]:
     harm = outcome.harm
-    if broken := [*map(naming.name, harm.broken_budgets)]:
+    if broken := [*map(naming.short_name, harm.broken_budgets)]:
         yield f"breaks {noun_and_names('PodDisruptionBudget', broken)}"
-    if at_risk := [*map(naming.name, harm.budgets_at_risk)]:
+    if at_risk := [*map(naming.short_name, harm.budgets_at_risk)]:
         yield f"may break {noun_and_names('PodDisruptionBudget', at_risk)}"
 
 
@@ -295,14 +295,14 @@ def _describe_lost_pods(loss: Loss, naming: Naming) -> str:
 def workload_in_words(name: ObjectName, naming: Naming) -> str:
     """Return words such as "Deployment web", or "pod low" for a pod without a controller."""
     kind = "pod" if name.kind == BARE_POD else name.kind
-    return f"{kind} {naming.name(f'{name.namespace}/{name.name}')}"
+    return f"{kind} {naming.short_name(f'{name.namespace}/{name.name}')}"
 
 
 def describe_workloads(workloads: Sequence[ObjectName], naming: Naming) -> str:
     """List up to eight workloads by name. A single one also gets its kind: "Deployment web"."""
     if len(workloads) == 1:
         return workload_in_words(workloads[0], naming)
-    names = [naming.name(f"{workload.namespace}/{workload.name}") for workload in workloads]
+    names = [naming.short_name(f"{workload.namespace}/{workload.name}") for workload in workloads]
     if len(names) > _MAX_WORKLOADS:
         shown = names[: _MAX_WORKLOADS - 1]
         names = [*shown, f"{len(names) - len(shown)} other workloads"]

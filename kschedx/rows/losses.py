@@ -39,20 +39,22 @@ def loss_rows(
     short = [effect for effect in effects if effect.ends_with_fewer_pods and effect.is_serious]
     if len(short) <= MAX_NAMES_LISTED:
         for effect in short:
-            has_pending_pods = effect.unplaced and effect.workload.kind != BARE_POD
+            has_pending_pods = effect.unplaced_count and effect.workload.kind != BARE_POD
             yield harm_row(
                 f"{prefix}{describe_end_state(effect)}{suffix if has_pending_pods else ''}"
             )
     else:
         checked = [effect for effect in short if not effect.not_checked]
         unchecked = [effect for effect in short if effect.not_checked]
-        without_pods = [effect for effect in checked if effect.ends_down]
-        with_fewer_pods = [effect for effect in checked if not effect.ends_down]
+        without_pods = [effect for effect in checked if effect.ends_with_no_ready_pod]
+        with_fewer_pods = [effect for effect in checked if not effect.ends_with_no_ready_pod]
         yield from rows_on(without_pods, "ends", "end", "with no Ready pod")
         yield from rows_on(with_fewer_pods, "ends", "end", "with fewer Ready pods")
         yield from rows_on(unchecked, "may end", "may end", "with fewer Ready pods")
 
-    down_for_a_time = [e for e in effects if e.goes_down and e.is_serious and not e.ends_down]
+    down_for_a_time = [
+        e for e in effects if e.has_outage and e.is_serious and not e.ends_with_no_ready_pod
+    ]
     longest = format_rounded(max((effect.down_seconds for effect in down_for_a_time), default=0))
     duration = inflect(len(down_for_a_time), f"about {longest}", f"up to {longest}")
     yield from rows_on(down_for_a_time, "is", "are", f"down for {duration}")
@@ -79,7 +81,7 @@ def lost_data_rows(
     """
     lost_anyway = anyway.lost_data if anyway else ()
     if pods := [key for key in end_state.lost_data if key not in lost_anyway]:
-        yield harm_row(f"the emptyDir data of {naming.pods(pods)} is lost")
+        yield harm_row(f"the emptyDir data of {naming.describe_pods(pods)} is lost")
 
 
 def doubt_rows(effects: Sequence[Effect]) -> Iterator[Row]:
@@ -92,4 +94,4 @@ def doubt_rows(effects: Sequence[Effect]) -> Iterator[Row]:
 
 def harm_row(text: str) -> Row:
     """Return a row on harm that a simulation has shown."""
-    return Row(Label.HARM, text, is_computed=True)
+    return Row(Label.HARM, text, is_from_simulation=True)

@@ -22,15 +22,15 @@ class Naming(Record):
     namespace: str
     """The namespace to omit from object names; empty to always show the namespace."""
 
-    def name(self, key: str) -> str:
+    def short_name(self, key: str) -> str:
         """Return a key without its namespace if that is `self.namespace`, else the whole key."""
         return relative_name(key, self.namespace)
 
-    def names(self, keys: Iterable[str]) -> str:
+    def join_short_names(self, keys: Iterable[str]) -> str:
         """Join the short names of some objects, such as "a, b and 2 more"."""
-        return join_few_names([self.name(key) for key in keys])
+        return join_few_names([self.short_name(key) for key in keys])
 
-    def pods(self, keys: Iterable[str]) -> str:
+    def describe_pods(self, keys: Iterable[str]) -> str:
         """List pods in words. Those with random names are counted: "2 pods of Deployment web"."""
         named = []
         counts = Counter[str]()
@@ -39,6 +39,6 @@ class Naming(Record):
             if pod is not None and workload_kind(pod.metadata.controller).has_anonymous_pods:
                 counts[workload_name(pod, self.cluster.snapshot, self.namespace)] += 1
             else:
-                named.append(self.name(key))
+                named.append(self.short_name(key))
         groups = (f"{inflect(n, 'a pod', f'{n} pods')} of {name}" for name, n in counts.items())
         return join_few_names([*named, *groups])

@@ -31,7 +31,7 @@ def describe_scheduled_pods(outcome: Outcome, pods: str = "waiting pods") -> str
     `pods` is the phrase for them.
     """
     fewest = outcome.placed
-    most = outcome.best.placed
+    most = outcome.best_case.placed
     waiting = outcome.waiting
     if waiting <= 1:
         return "the pod is scheduled" if fewest else "the pod may be scheduled"
@@ -43,7 +43,7 @@ def describe_scheduled_pods(outcome: Outcome, pods: str = "waiting pods") -> str
 
 def describe_added_nodes(outcome: Outcome) -> str:
     """Return words such as "Karpenter adds 2 nodes"; empty if no autoscaler adds any."""
-    fewest, most = sorted((outcome.added_count, outcome.best.added_count))
+    fewest, most = sorted((outcome.added_node_count, outcome.best_case.added_node_count))
     names = join_names(sorted({pool.autoscaler for pool in outcome.added_nodes}))
     return f"{names} adds {format_range(fewest, most, format_count(most, 'node'))}" if names else ""
 
@@ -51,7 +51,7 @@ def describe_added_nodes(outcome: Outcome) -> str:
 def why_uncertain(outcome: Outcome, naming: Naming) -> str:
     """Return what keeps a workload from its goal in the worst order of events."""
     if outcome.others_placed or outcome.stop is None:
-        return f"{naming.pods(outcome.others_placed) or 'another pod'} may take the room first"
+        return f"{naming.describe_pods(outcome.others_placed) or 'another pod'} may take the room first"
     return f"depends on timing: at worst, {describe_stop(outcome.stop, 'a pod')}"
 
 
@@ -66,7 +66,7 @@ def what_stops_the_rest(outcome: Outcome, naming: Naming) -> str:
         return ""
     # A numbered pod, such as db-2 of a StatefulSet, has a name that the user knows.
     if stop.pod and workload_kind(outcome.workload.kind).has_ordinals:
-        return describe_stop(stop, naming.name(stop.pod))
+        return describe_stop(stop, naming.short_name(stop.pod))
     if outcome.has_only_start_left:
         return describe_stop(stop, "it" if outcome.waiting == 1 else "a new pod")
     if stop.code is StopCode.NO_NODE and not outcome.nodes:
@@ -95,7 +95,7 @@ class Dip(Record):
     before: int
     """Number of Ready pods before the fix."""
     lowest: int
-    has_more: Hidden[bool] = False
+    wants_more_pods: Hidden[bool] = False
     """Whether the workload wants more pods than those that are Ready."""
     in_rollout: Hidden[bool] = False
     is_certain: Hidden[bool] = True
@@ -115,13 +115,13 @@ class Dip(Record):
         expected = min(before, outcome.wanted, baseline.lowest_ready if baseline else before)
         if outcome.drain or lowest >= expected:
             return None
-        name = naming.name(f"{outcome.workload.namespace}/{outcome.workload.name}")
+        name = naming.short_name(f"{outcome.workload.namespace}/{outcome.workload.name}")
         own_effects = (effect for effect in outcome.effects if effect.workload == outcome.workload)
         return cls(
             name,
             before,
             lowest,
-            has_more=outcome.wanted > before,
+            wants_more_pods=outcome.wanted > before,
             in_rollout=outcome.replaces_pods,
             is_certain=all(effect.lowest.max < before for effect in own_effects),
         )
@@ -131,18 +131,22 @@ class Dip(Record):
         """Yield that drop, and those of the other workloads whose rollouts a fix starts."""
         yield from filter(None, [cls.of(outcome, naming, baseline)])
         for effect in outcome.effects:
-            is_other = not (effect.is_subject or effect.workload == outcome.workload)
-            if is_other and effect.dips and not (effect.disruptions or effect.ends_with_fewer_pods):
+            is_other = not (effect.is_change_target or effect.workload == outcome.workload)
+            if (
+                is_other
+                and effect.has_ready_pod_drop
+                and not (effect.disruptions or effect.ends_with_fewer_pods)
+            ):
                 yield cls.in_rollout_of(effect, naming)
 
     @classmethod
     def in_rollout_of(cls, effect: Effect, naming: Naming) -> Self:
         """Return the drop that a simulated rollout has."""
         return cls(
-            naming.name(f"{effect.workload.namespace}/{effect.workload.name}"),
+            naming.short_name(f"{effect.workload.namespace}/{effect.workload.name}"),
             effect.before,
             effect.lowest.min,
-            has_more=effect.wanted > effect.before,
+            wants_more_pods=effect.wanted > effect.before,
             in_rollout=True,
             is_certain=effect.lowest.max < effect.before,
         )
@@ -153,7 +157,7 @@ class Dip(Record):
         if self.lowest:
             drop = describe_drop(self.before, self.lowest, is_certain=self.is_certain)
             return f"{self.workload} {drop} {self._duration_phrase}"
-        pod = "Ready pod" if self.has_more else "pod"
+        pod = "Ready pod" if self.wants_more_pods else "pod"
         pods = inflect(self.before, f"only {pod} restarts", f"{self.before} {pod}s restart")
         return f"{self.workload} {'is' if self.is_certain else 'may be'} down while its {pods}"
 
@@ -167,7 +171,7 @@ class Dip(Record):
             f"{verb} from {self.before} to {format_count(self.lowest, 'Ready pod')} "
             f"{self._duration_phrase}"
         )
-        return Row(Label.HARM, self.clause, of_workload=(self.workload, plural_text))
+        return Row(Label.HARM, self.clause, workload_and_plural_text=(self.workload, plural_text))
 
     @property
     def _duration_phrase(self) -> str:

@@ -35,10 +35,10 @@ _CLASSES: Final[dict[str, type[Object]]] = {
 
 def refusal_reason(refusal: CreationRefusal) -> str:
     """Return a clause for an answer's first sentence, such as "ResourceQuota compute is full"."""
-    if isinstance(refusal, QuotaRefusal) and refusal.need and not refusal.is_miscounted:
+    if isinstance(refusal, QuotaRefusal) and refusal.requested_amount and not refusal.is_miscounted:
         # If the quota's present users hold as much as the pod needs, they are the problem.
-        state = "is full" if refusal.used >= refusal.need else "is too small"
-        return f"ResourceQuota {refusal.name} {state}"
+        state = "is full" if refusal.used >= refusal.requested_amount else "is too small"
+        return f"ResourceQuota {refusal.object_name} {state}"
     return refusal.clause or refusal.message
 
 
@@ -50,11 +50,11 @@ def refusal_rows(
     If the refusal is known from a controller's event or condition, quote that instead. With a
     `calendar`, which knows the snapshot's time, the quote also says how old it is.
     """
-    if (report := refusal.report) is not None:
-        event = report.occurrences(calendar) if calendar else report.reason
-        event += f" of {refusal.reporter}" if refusal.reporter else ""
+    if (report := refusal.reported_message) is not None:
+        event = report.describe_occurrences(calendar) if calendar else report.reason
+        event += f" of {refusal.reporting_workload}" if refusal.reporting_workload else ""
         yield Row(Label.REPORTED, f"{event}{report.quote_suffix}", source=report.source)
-    elif isinstance(refusal, QuotaRefusal) and refusal.need:
+    elif isinstance(refusal, QuotaRefusal) and refusal.requested_amount:
         if not refusal.is_miscounted:
             yield from _quota_rows(refusal, count)
     elif isinstance(refusal, SecurityRefusal):
@@ -63,17 +63,17 @@ def refusal_rows(
                 f"the capability NET_ADMIN, for the injected container {refusal.injected_container}"
             )
             yield Row(Label.NEEDS, text)
-        yield Row(Label.FOUND, f'it objects to "{refusal.reasons}"')
+        yield Row(Label.FOUND, f'it objects to "{refusal.violations_text}"')
     else:
         if isinstance(refusal, ResourceRefusal):
             yield from _resource_rows(refusal)
-        yield from map(_addition_row, refusal.additions)
+        yield from map(_addition_row, refusal.admission_additions)
 
 
 def class_rows(refusal: CreationRefusal, snapshot: Snapshot) -> Iterator[Row]:
     """If a PriorityClass or RuntimeClass is missing, list the existing ones, most similar first."""
     kind = _CLASSES.get(refusal.code)
-    if names := nearest_first(refusal.name, snapshot.all(kind) if kind else ()):
+    if names := nearest_first(refusal.object_name, snapshot.all(kind) if kind else ()):
         yield Row(Label.FOUND, join_names(names))
 
 
@@ -81,23 +81,25 @@ def _resource_rows(refusal: ResourceRefusal) -> Iterator[Row]:
     """Yield the row on requests or limits that break a bound, or that clash with a default."""
     if refusal.bound_text:
         yield Row(Label.LIMIT, f"{refusal.violation_text}, but {refusal.bound_text}")
-    elif refusal.name and not refusal.injected_container:
-        text = f"the template sets no limit, so it gets the default of LimitRange {refusal.name}"
+    elif refusal.object_name and not refusal.injected_container:
+        text = f"the template sets no limit, so it gets the default of LimitRange {refusal.object_name}"
         yield Row(Label.FOUND, text)
 
 
 def _quota_rows(refusal: QuotaRefusal, count: int) -> Iterator[Row]:
     """Yield what `count` refused pods need of a ResourceQuota, and how much of it is used."""
     resource = refusal.resource
-    unit = Unit.of_quota(counted_resource(resource), refusal.need, refusal.used, refusal.hard)
-    usage = f"{unit.number(refusal.used, needed=True)} of {unit.number(refusal.hard)}"
+    unit = Unit.of_quota(
+        counted_resource(resource), refusal.requested_amount, refusal.used, refusal.hard
+    )
+    usage = f"{unit.format_number(refusal.used, needed=True)} of {unit.format_number(refusal.hard)}"
     if resource == PODS or resource.startswith("count/"):  # a quota on the number of objects
         yield Row(Label.QUOTA, f"{usage} {resource} used")
         return
     # In a quota, "requests.cpu" and "cpu" are the same. A name such as "limits.cpu" is shown whole.
     is_request = resource.removeprefix("requests.") == unit.resource
     noun = unit.resource if is_request else resource
-    need = f"{unit.part(refusal.need)} {noun}"
+    need = f"{unit.format_request_part(refusal.requested_amount)} {noun}"
     if refusal.claim:
         yield Row(Label.NEEDS, f"{need} for claim {refusal.claim}")
     elif count > 1:
@@ -105,17 +107,19 @@ def _quota_rows(refusal: QuotaRefusal, count: int) -> Iterator[Row]:
     else:
         yield Row(Label.NEEDS, f"{need}{_describe_injected_parts(refusal, unit)}")
     yield from (
-        _addition_row(addition) for addition in refusal.additions if not addition.is_injected
+        _addition_row(addition)
+        for addition in refusal.admission_additions
+        if not addition.is_injected
     )
     yield Row(Label.QUOTA, f"{usage} {noun} {'requested' if is_request else 'used'}")
 
 
 def _describe_injected_parts(refusal: QuotaRefusal, unit: Unit) -> str:
     """Return words such as " (1 for the app, 0.1 for proxy)"; empty if nothing is injected."""
-    added = zip(refusal.additions, refusal.added_amounts, strict=True)
+    added = zip(refusal.admission_additions, refusal.added_amounts, strict=True)
     injected = {addition.container: amount for addition, amount in added if addition.is_injected}
-    shares = {"the app": refusal.need - sum(injected.values()), **injected}
-    parts = (f"{unit.part(amount)} for {name}" for name, amount in shares.items())
+    shares = {"the app": refusal.requested_amount - sum(injected.values()), **injected}
+    parts = (f"{unit.format_request_part(amount)} for {name}" for name, amount in shares.items())
     return f" ({', '.join(parts)})" if injected else ""
 
 

@@ -74,20 +74,20 @@ class Row(Record):
     """The object and field from which the cluster's own words are quoted; null for other rows."""
     is_detail: bool = False
     """Whether only --details shows the row."""
-    is_computed: Hidden[bool] = False
+    is_from_simulation: Hidden[bool] = False
     """Whether the row comes from kschedx's simulation of the scheduler or another component."""
     is_said_once: Hidden[bool] = False
     """Whether a row that several fixes of a card have is shown only under the first of them."""
-    of_workload: Hidden[tuple[str, str] | None] = None
+    workload_and_plural_text: Hidden[tuple[str, str] | None] = None
     """The workload's name and the rest of the text in the plural, for merging similar rows.
 
     With ("web", "each drop to 1 Ready pod"), two rows can become "web and api each drop to ...".
     """
     usage: Hidden[Usage | None] = None
     """The numbers for a bar that is drawn with the row, if it has one."""
-    without_patch: Hidden[str] = ""
+    text_without_patch: Hidden[str] = ""
     """The text for an answer that offers no patches, if `text` says what becomes of one."""
-    sorts_as: Hidden[Label | None] = None
+    sort_label: Hidden[Label | None] = None
     """The label among whose rows it stands, if not its own, as the Cause of a Then row does."""
 
     @classmethod
@@ -95,7 +95,10 @@ class Row(Record):
         """Return a row for a plain text, or for a `Statement`, whose source the row keeps."""
         statement = as_statement(sentence)
         return cls(
-            label, statement.text, source=statement.source, is_computed=statement.is_computed
+            label,
+            statement.text,
+            source=statement.source,
+            is_from_simulation=statement.is_from_simulation,
         )
 
     @published
@@ -107,7 +110,7 @@ class Row(Record):
     def statement(self) -> Statement:
         """The row as one plain line, such as "Needs: 2 cpu"."""
         text = " ".join(filter(None, (self.text, *self.lines)))
-        return Statement(f"{self.label}: {text}", self.source, self.is_computed)
+        return Statement(f"{self.label}: {text}", self.source, self.is_from_simulation)
 
     def as_detail(self) -> Self:
         """Return a copy of the row that only --details shows."""
@@ -116,7 +119,7 @@ class Row(Record):
 
 def result_row(text: str) -> Row:
     """Return the Result row of a simulation."""
-    return Row(Label.RESULT, f"{text} (simulated)", is_computed=True)
+    return Row(Label.RESULT, f"{text} (simulated)", is_from_simulation=True)
 
 
 def not_simulated_row(text: str = "") -> Row:
@@ -133,7 +136,7 @@ def in_label_order(rows: Iterable[Row]) -> tuple[Row, ...]:
     """Return the rows without repetitions, in the order of their labels."""
     labels = list(Label)
     return tuple(
-        sorted(dict.fromkeys(rows), key=lambda row: labels.index(row.sorts_as or row.label))
+        sorted(dict.fromkeys(rows), key=lambda row: labels.index(row.sort_label or row.label))
     )
 
 

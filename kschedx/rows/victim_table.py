@@ -83,7 +83,7 @@ class VictimTable(Record):
     """A sentence on who else may be hit; empty if chance does not pick the victims."""
 
     @property
-    def rest(self) -> str:
+    def hidden_line_summary(self) -> str:
         """A sentence that sums up the pods that only --details lists; empty if there are none."""
         hidden = [line for line in self.pods if line.is_detail]
         if not hidden:

@@ -26,9 +26,9 @@ def rows_on_what_was_read(item: Object, snapshot: Snapshot) -> Iterator[Row]:
     is_stored = snapshot.get(type(item), key_of(item)) is not None
     places = {
         "its status": is_stored,
-        "its events": is_stored and snapshot.read(Event),
-        "the ResourceQuotas": snapshot.read(ResourceQuota),
-        "the LimitRanges": snapshot.read(LimitRange),
+        "its events": is_stored and snapshot.was_read(Event),
+        "the ResourceQuotas": snapshot.was_read(ResourceQuota),
+        "the LimitRanges": snapshot.was_read(LimitRange),
     }
     if read := [name for name, is_read in places.items() if is_read]:
         yield Row(Label.FOUND, f"no refusal in {join_names(read, 'or')}")

@@ -61,15 +61,17 @@ def _node_pool(edit: RaiseNodePoolLimit, scope: FixScope) -> Iterator[Edit]:
 @one_step_less.register
 def _quota(edit: RaiseQuota, scope: FixScope) -> Iterator[Edit]:
     """The next rollout is a part of the goal."""
-    yield from (each for each in edit.milder_versions()[-1:] if each.after >= edit.for_rollout)
+    yield from (
+        each for each in edit.milder_versions()[-1:] if each.after >= edit.limit_for_next_rollout
+    )
 
 
 @one_step_less.register
 def _kueue(edit: QueueingChange, words: None) -> Iterator[Edit]:
-    for number in edit.amounts:
+    for number in edit.amount_edits:
         for milder in one_step_less(number, words):
             assert edit.with_amounts is not None
-            yield edit.with_amounts(tuple(milder if n is number else n for n in edit.amounts))
+            yield edit.with_amounts(tuple(milder if n is number else n for n in edit.amount_edits))
 
 
 @one_step_less.register

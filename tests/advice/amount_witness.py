@@ -150,7 +150,7 @@ def kueue_outcome(search, edits):
 def with_other_amounts(option, edits):
     """Return the option's scenario with the new nodes and the budgets of `edits`."""
     had, has = (
-        {n for e in each if isinstance(e, AddNode) for n in e.names}
+        {n for e in each if isinstance(e, AddNode) for n in e.node_names}
         for each in (option.edits, edits)
     )
     plan = option.scenario

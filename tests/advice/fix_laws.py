@@ -89,14 +89,14 @@ class Asked:
         raw = [msgspec.Raw(json.dumps(item).encode()) for item in case["objects"]]
         snapshot = snapshot_from_objects(raw, RELEASE)
         self.cluster = ClusterView.of(snapshot, Accounting.of(RELEASE))
-        view = self.cluster.find(case["pod"])
+        view = self.cluster.find_pod(case["pod"])
         assert view is not None
         self.view = view
         self.scheduler = KubeScheduler(RELEASE, KubeConfiguration())
         self.attempt = self.scheduler.attempt(view, self.cluster)
         self.pending = (
             self.attempt.outcome > FilterResult.NOT_CHECKED
-            and self.attempt.held is None
+            and self.attempt.pre_enqueue_rejection is None
             and not self.attempt.error
             and all(isinstance(reason, ClaimNotBound | ClaimNotFound) for reason in self.rejection)
         )
@@ -108,7 +108,11 @@ class Asked:
     @property
     def rejection(self) -> Sequence[Cause]:
         """What rejects the pod before nodes are looked at."""
-        return self.attempt.prefilter.causes if self.attempt.prefilter is not None else ()
+        return (
+            self.attempt.prefilter_rejection.causes
+            if self.attempt.prefilter_rejection is not None
+            else ()
+        )
 
     def place(self, pod: PodView, cluster: ClusterView) -> Attempt:
         return self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False)
@@ -117,7 +121,7 @@ class Asked:
         """Whether the pod gets a node by this edit alone."""
         pod, cluster = edit.apply(self.view.pod, self.cluster)
         attempt = self.place(cluster.view(pod), cluster)
-        return bool(attempt.winners) and attempt.outcome is FilterResult.FITS
+        return bool(attempt.best_nodes) and attempt.outcome is FilterResult.FITS
 
 
 def drawn(seed: str, few: int | None = None) -> Iterator[Asked]:
@@ -159,10 +163,10 @@ def unkept(asked: Asked) -> Iterator[str]:
             assert step.command == f"kubectl delete pod -n {namespace} {pod}"
         name = f"{asked.case['id']}: {fix.message}"
         verdict = _verdict(held, asked.case["pod"])
-        got = verdict.get("nominated") if fix.trial.evicts else verdict.get("selected")
-        is_one_of_them = MovePod.code in fix.codes and {*fix.trial.nodes} <= {*(got or ())}
-        if sorted(got or ()) != sorted(fix.trial.nodes) and not is_one_of_them:
-            yield f"{name} -> {fix.trial.nodes}, not {got}"
+        got = verdict.get("nominated") if fix.trial.evicted_pods else verdict.get("selected")
+        is_one_of_them = MovePod.code in fix.codes and {*fix.trial.best_nodes} <= {*(got or ())}
+        if sorted(got or ()) != sorted(fix.trial.best_nodes) and not is_one_of_them:
+            yield f"{name} -> {fix.trial.best_nodes}, not {got}"
 
 
 def _verdict(held: Objects, pod: str) -> Object:
@@ -211,7 +215,7 @@ def _place(fix: Fix) -> tuple[object, ...]:
     goal = (
         (0, 0) if fix.solves_problem or fix.repairs_cause else (1, -(fix.trial.placed_count or 0))
     )
-    return goal, fix.losses(), fix.remedy_kind, len(fix.edits)
+    return goal, fix.count_losses(), fix.remedy_kind, len(fix.edits)
 
 
 def cheaper(asked: Asked) -> Iterator[str]:
@@ -223,7 +227,7 @@ def cheaper(asked: Asked) -> Iterator[str]:
         edits = (edit,)
         if forbidden_reason(edits, pod, cluster) or any(prices_of(edits, pod, cluster)):
             continue
-        is_earlier = first is None or usable.kind_of(edits) < first.remedy_kind
+        is_earlier = first is None or usable.remedy_kind_of(edits) < first.remedy_kind
         if is_earlier and not may_stop_serving(edits, pod, cluster) and asked.works(edit):
             shown = first.message if first else "nothing"
             yield f"{asked.case['id']}: {edit.message} works, first found: {shown}"
@@ -273,7 +277,7 @@ def _of_node(asked: Asked, node: NodeView) -> Iterator[Edit]:
     yield AddNode(node.name, *size)
     keys = {taint.key for taint in node.node.spec.taints if not taint.key.startswith(_TROUBLE)}
     if keys and keys.isdisjoint(CONTROL_PLANE):  # nobody copies a control plane to get a worker
-        yield AddNode(node.name, *size, untainted=True)
+        yield AddNode(node.name, *size, drops_taints=True)
     yield AddNode(
         node.name, *size, larger_resources=tuple(sorted(asked.view.spec_requests.items()))
     )
@@ -298,7 +302,7 @@ def _of_pod(view: PodView) -> Iterator[Edit]:
             yield DropNodeAffinity("")
         for side, anti in ((affinity.pod_affinity, False), (affinity.pod_anti_affinity, True)):
             for term in side.required if side is not None else ():
-                yield DropPodAffinity(term.topology_key, "", anti=anti)
+                yield DropPodAffinity(term.topology_key, "", is_anti_affinity=anti)
                 for wider in (ZONE, REGION):
                     if not anti and wider != term.topology_key:
                         yield WidenPodAffinity(term.topology_key, wider, "")

@@ -75,20 +75,20 @@ class Objects:
 
     def _add_node(self, edit: AddNode) -> None:
         node = copy.deepcopy(self.find("Node", edit.copied_node))
-        node["metadata"]["name"] = edit.name
+        node["metadata"]["name"] = edit.first_node_name
         node["spec"].pop("unschedulable", None)
         taints = node["spec"].pop("taints", [])
         node["spec"]["taints"] = [t for t in taints if not t["key"].startswith(UNHEALTHY)]
         labels = node["metadata"].setdefault("labels", {})
         if "kubernetes.io/hostname" in labels:
-            labels["kubernetes.io/hostname"] = edit.name
-        labels |= dict(edit.labels)
+            labels["kubernetes.io/hostname"] = edit.first_node_name
+        labels |= dict(edit.changed_labels)
         for resource, room in edit.larger_resources:
             for side in ("capacity", "allocatable"):
                 node["status"].setdefault(side, {})[resource] = (
                     f"{room}m" if resource == "cpu" else str(room)
                 )
-        if edit.untainted:
+        if edit.drops_taints:
             node["spec"].pop("taints", None)
         self.objects.append(node)
 

@@ -129,7 +129,7 @@ def test_unreadable_status_gives_only_the_target(tmp_path, reading):
 
 
 def test_target_of_zero_gives_no_load():
-    assert Measure("requests", "value", "0", "5").load is None
+    assert Measure("requests", "value", "0", "5").ratio_to_target is None
 
 
 @pytest.mark.parametrize("target", ["hpa/web", "horizontalpodautoscaler/default/web"])

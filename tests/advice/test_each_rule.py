@@ -138,7 +138,7 @@ CHAIN = (
     MovePod("default/on-b", "b", "c", MovePrice.HARMLESS),
     MovePod("default/on-a", "a", "b", MovePrice.HARMLESS),
 )
-LOOK = Fix.of_manual_step(ManualStep("Look at the pods", changes=False))
+LOOK = Fix.of_manual_step(ManualStep("Look at the pods", makes_change=False))
 
 CASES = {
     "suits-the-cause": Case(recorded("reports/named-node-missing"), "label-node", WARNINGS),
@@ -201,7 +201,9 @@ CASES = {
     "whole": Case(cell("try", "lower-quota.cronjob"), "lower-request"),
     "not-provable": Case(pasted("cordoned-1.34.txt"), "label-node", WARNINGS),
     "refused-anew": Case(bare_pod_older_than_its_quota, "lower-request"),
-    "fails-as-printed": Case(lambda: advise(KnownFixes([STRATEGY.refused()])), "set-strategy"),
+    "fails-as-printed": Case(
+        lambda: advise(KnownFixes([STRATEGY.after_command_refused()])), "set-strategy"
+    ),
     "unknown-field": Case(pasted("cordoned-1.34.txt"), "uncordon"),
     "undone-by-helm": Case(
         beside_new_node(STRATEGY.with_delivery(is_undone_by_helm=True)), "set-strategy"
@@ -272,7 +274,7 @@ def places_of(codes, results):
     for fixes in results:
         for fix in (*fixes.items, *fixes.avoid):
             if "+".join(dict.fromkeys(fix.codes)) == codes:
-                places.add(WARNINGS if fix.veto else DETAILS if fix.rule else CARD)
+                places.add(WARNINGS if fix.reason_to_avoid else DETAILS if fix.rule else CARD)
     return places
 
 

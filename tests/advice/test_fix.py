@@ -65,7 +65,7 @@ def in_words(fixes: Fixes) -> Fixes:
 
 def screen(fixes: Fixes, *, details: bool = False, is_needed: bool = True) -> str:
     page = Page(Style(details=details, arguments=("why", "p")))
-    write_what_to_do(page, WhatToDo(in_words(fixes), is_needed=is_needed))
+    write_what_to_do(page, WhatToDo(in_words(fixes), is_fix_needed=is_needed))
     return page.text().strip("\n")
 
 
@@ -73,7 +73,7 @@ def screen(fixes: Fixes, *, details: bool = False, is_needed: bool = True) -> st
     ("fix", "action", "rows"),
     [
         (
-            Fix((Unworded(),)).with_trial(nodes=("n1",)),
+            Fix((Unworded(),)).with_trial(best_nodes=("n1",)),
             "Swap a and other-default/b",
             {Label.ASK: "the owner of a"},
         ),
@@ -104,7 +104,7 @@ def screen(fixes: Fixes, *, details: bool = False, is_needed: bool = True) -> st
             {Label.RESULT: "rollout completes", Label.HARM: "web .*3 to 2"},
         ),
         (
-            Fix((LabelNode("n1", "a", "b"),)).with_trial(nodes=("n1",)).with_outcome(None),
+            Fix((LabelNode("n1", "a", "b"),)).with_trial(best_nodes=("n1",)).with_outcome(None),
             "Label n1 with a=b",
             {Label.RESULT: "one pod", Label.UNSURE: "all pods"},
         ),
@@ -119,7 +119,7 @@ def test_fix_has_an_action_and_rows(fix: Fix, action: str, rows: dict[Label, str
 
 
 def test_manual_step_introduces_the_command_that_confirms_the_cause() -> None:
-    step = ManualStep("Install the driver", confirm=command_line("kubectl describe pvc a"))
+    step = ManualStep("Install the driver", confirm_command=command_line("kubectl describe pvc a"))
     fix = Fix((step,)).with_steps([step.step(POD, CLUSTER)])
 
     (shown,) = Screen.of(screen(Fixes((fix,)))).fixes
@@ -141,8 +141,10 @@ def test_long_command_is_shown_on_one_line() -> None:
 
 
 def test_only_a_tempting_and_destructive_change_is_shown_without_details() -> None:
-    label = Fix((LabelNode("n1", "a", "b"),), veto="the label would be false")
-    delete = Fix((DeletePods("n1", ("default/low",)),), veto="nothing recreates default/low")
+    label = Fix((LabelNode("n1", "a", "b"),), reason_to_avoid="the label would be false")
+    delete = Fix(
+        (DeletePods("n1", ("default/low",)),), reason_to_avoid="nothing recreates default/low"
+    )
     fixes = Fixes(avoid=(label, delete, delete))
 
     assert screen(fixes).count("Do not") == 1
@@ -152,7 +154,7 @@ def test_only_a_tempting_and_destructive_change_is_shown_without_details() -> No
 
 
 def test_no_fix_is_not_mentioned_if_the_problem_solves_itself() -> None:
-    assert screen(Fixes()) == Fixes().why_none != ""
+    assert screen(Fixes()) == Fixes().no_fix_sentence != ""
     assert screen(Fixes(), is_needed=False) == ""
 
 

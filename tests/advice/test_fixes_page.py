@@ -17,7 +17,9 @@ SIDES = {Side.WORKLOAD: "workload", Side.CLUSTER: "cluster", Side.NEIGHBOURS: "o
 
 
 def rule_table(*, keeps_detail):
-    rows = (f"| `{r.name}` | {r.reason} |" for r in FIX_RULES if r.keeps_detail == keeps_detail)
+    rows = (
+        f"| `{r.name}` | {r.reason} |" for r in FIX_RULES if r.keeps_fix_in_details == keeps_detail
+    )
     return ["| rule | why the fix is left out |", "|---|---|", *rows]
 
 

@@ -136,7 +136,7 @@ def test_permission_is_granted_as_the_message_names_it():
         "kubectl create rolebinding create-jobs.batch -n shop --role=create-jobs.batch "
         "--user=system:serviceaccount:a:b",
     )
-    assert all(line.startswith("#") for line in fix.script)
+    assert all(line.startswith("#") for line in fix.script_lines)
 
 
 def fix_with(words, screen):

@@ -61,7 +61,7 @@ def moves(*objects: Object) -> list[str]:
     assert fixes is not None
     codes = ("move-pods-without-claims", "move-pods", "delete-pods")
     assert [fix for fix in fixes.items if fix.edits[0].code in codes] == []
-    return [f"{f.message}: {f.veto}" for f in fixes.avoid if f.edits[0].code in codes]
+    return [f"{f.message}: {f.reason_to_avoid}" for f in fixes.avoid if f.edits[0].code in codes]
 
 
 def crowd(**reclaim: Any) -> tuple[Object, ...]:

@@ -135,7 +135,9 @@ def test_dropped_host_port_or_platform_selector_counts_as_down(spec, code, down)
     host = builders.node("a", labels={"kubernetes.io/arch": "amd64"})
     pods = builders.pod("other", node="a", spec=PORT), builders.pod("wanted", spec=spec)
 
-    assert [f.losses() for f in fixes_for(host, *pods).items if f.codes == (code,)] == [(0, down)]
+    assert [f.count_losses() for f in fixes_for(host, *pods).items if f.codes == (code,)] == [
+        (0, down)
+    ]
 
 
 def test_every_edit_has_a_kind():

@@ -56,9 +56,11 @@ def fixes(*objects: Object) -> list[str]:
     """The fixes for the pod "wanted" with their nodes, in order; then what to avoid."""
     found = fixes_for(*objects)
     fixes = [
-        f"{fix.message} -> {', '.join(fix.trial.nodes)}" for fix in found.items if fix.is_simulated
+        f"{fix.message} -> {', '.join(fix.trial.best_nodes)}"
+        for fix in found.items
+        if fix.is_simulated
     ]
-    return [*fixes, *(f"don't {fix.message}: {fix.veto}" for fix in found.avoid)]
+    return [*fixes, *(f"don't {fix.message}: {fix.reason_to_avoid}" for fix in found.avoid)]
 
 
 CASES: dict[str, tuple[Sequence[Object], list[str]]] = {

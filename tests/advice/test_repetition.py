@@ -74,7 +74,7 @@ def test_without_a_rollout_to_repeat_no_fix_is_said_to_last(answer, cpu, expecte
 def test_lasting_fix_gets_a_place_only_if_it_is_called_for(rule, card):
     class Repeated(FixContext):
         def repeat(self, fix):
-            return Repetition(Occasion.DRAIN, lasts=bool(fix.rule))
+            return Repetition(Occasion.DRAIN, is_lasting=bool(fix.rule))
 
     def fix(name, rule=""):
         outcome = Outcome(ObjectName("Deployment", "default", "web"), 1, 1, 0, 0, 1, 1)
@@ -94,7 +94,7 @@ def test_released_pods_preempt_again_if_they_outrank_the_pod(priority, occasion)
 
     found = outcomes.repeat((HoldPods(held, running=held),), snapshot.all(Pod)["default/web-old-0"])
 
-    assert (found.lasts, found.occasion) == (False, occasion)
+    assert (found.is_lasting, found.occasion) == (False, occasion)
 
 
 def test_budget_of_another_workload_on_the_next_node_is_no_relapse(answer):
@@ -116,8 +116,8 @@ def test_fix_does_not_last_if_the_next_rollout_evicts_another_workload(nodes, ev
 
     found = outcomes.repeat((), snapshot.all(Pod)["default/web-old-0"])
 
-    assert [workload.name for workload in found.evicted] == evicted
-    assert found.lasts == (not evicted)
+    assert [workload.name for workload in found.evicted_workloads] == evicted
+    assert found.is_lasting == (not evicted)
 
 
 def test_own_gap_of_a_single_replica_does_not_count_against_a_fix(answer):

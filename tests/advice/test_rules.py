@@ -63,7 +63,7 @@ SURGE = replace(PLAIN, waits_for_old_pods=True)
 
 POOL = option(Kind.GROW_POOL)
 PRIORITY = Fix((RaisePriority(50, "", least=11),))
-RESTORE = Fix((RestoreValue("label", "new", "old"),), stated_kind=Kind.ROLLBACK)
+RESTORE = Fix((RestoreValue("label", "new", "old"),), remedy_kind_override=Kind.ROLLBACK)
 SCALE_BACK = Fix((ScaleBack("Job", "default/etl", 1, ()),))
 STRATEGY = Fix((SetStrategy("default/web", 0, 1),))
 PREFERRED = {
@@ -144,7 +144,7 @@ def test_node_gets_no_label_for_a_misspelt_value():
 
 
 def test_refusal_is_not_answered_with_another_command():
-    look = Fix.of_manual_step(ManualStep("Look at the pods", changes=False))
+    look = Fix.of_manual_step(ManualStep("Look at the pods", makes_change=False))
 
     assert rule_against(look, Problem(change=UserChange(is_refused=True))) == "answers-a-refusal"
     assert rule_against(look) == ""

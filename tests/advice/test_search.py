@@ -32,7 +32,9 @@ def edits(fixes):
 
 
 def test_fixes_are_returned_without_duplicates_and_with_harmful_ones_last():
-    problem = Table((B,), (LABEL,), (A,), (A,), outcomes={(B,): Fix((B,), veto="it hurts")})
+    problem = Table(
+        (B,), (LABEL,), (A,), (A,), outcomes={(B,): Fix((B,), reason_to_avoid="it hurts")}
+    )
     fixes = search(problem, SearchLimits(), Review(FIX_RULES))
     assert edits(fixes) == [(LABEL,), (A,), (B,)]
 

@@ -32,9 +32,9 @@ def test_uncordon_comes_with_the_nodes_that_the_other_pods_need() -> None:
     fix = first_fix(waiting("a"), waiting("b"), waiting("c"))
 
     assert fix.message == "uncordon n1 and add one node like n1 (4 cpu, 8Gi)"
-    assert (fix.trial.nodes, progress(fix)) == (("n1",), (1, 3, 3))
+    assert (fix.trial.best_nodes, progress(fix)) == (("n1",), (1, 3, 3))
     both = first_fix(waiting("a"), waiting("b"))
-    assert (both.trial.nodes, progress(both)) == (("n1",), (0, 2, 2))
+    assert (both.trial.best_nodes, progress(both)) == (("n1",), (0, 2, 2))
 
 
 def test_only_those_of_the_same_controller_that_wait_count() -> None:

@@ -13,7 +13,7 @@ def test_count_of_fitting_nodes_includes_those_with_a_lower_score() -> None:
     answer = explained([pod("big", "3", on="n5"), pod("new", "1")], *nodes, nodeSelector={"a": "b"})
 
     (dropped,) = (fix for fix in answer.fixes.items if fix.codes == ("drop-node-selector",))
-    assert dropped.trial.nodes == ("n0", "n1", "n2", "n3", "n4")
+    assert dropped.trial.best_nodes == ("n0", "n1", "n2", "n3", "n4")
     assert "n0, n1 or 4 more" in dropped.result
 
 

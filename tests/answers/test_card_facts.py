@@ -57,13 +57,20 @@ def test_use_of_a_quota_has_the_unit_of_its_limit(amounts, shown) -> None:
     need, used, hard = amounts
     unit = Unit.of_quota("memory", need, used, hard)
 
-    assert (unit.part(need), unit.number(used, needed=True), unit.number(hard)) == shown
+    assert (
+        unit.format_request_part(need),
+        unit.format_number(used, needed=True),
+        unit.format_number(hard),
+    ) == shown
 
 
 def test_small_part_of_a_large_request_is_exact() -> None:
     unit = Unit.of("memory", 18 * GI + 128 * MI, [16 * GI])
 
-    assert (unit.part(18 * GI), unit.part(128 * MI)) == ("18Gi", "128Mi")
+    assert (unit.format_request_part(18 * GI), unit.format_request_part(128 * MI)) == (
+        "18Gi",
+        "128Mi",
+    )
 
 
 def test_users_are_those_of_one_node_and_the_bar_has_a_scale() -> None:
@@ -158,7 +165,7 @@ def test_preemption_is_left_out_if_the_own_workload_is_in_the_way(avoided, has_r
 
 
 def autoscaler_row(*answers: GroupAnswer) -> str:
-    (row,) = scale_up_rows(ScaleUpReport(ScaleUp("Cluster Autoscaler", answers=answers)))
+    (row,) = scale_up_rows(ScaleUpReport(ScaleUp("Cluster Autoscaler", group_answers=answers)))
     return row.text
 
 
@@ -187,7 +194,7 @@ def test_all_suitable_pools_at_their_maximum_are_named() -> None:
         )
         return GroupAnswer(name, reason, obstacle=Obstacle.LIMIT)
 
-    other = GroupAnswer("gpu", Reason(Why.OTHER_POOL_SELECTED), is_own=False)
+    other = GroupAnswer("gpu", Reason(Why.OTHER_POOL_SELECTED), is_target_pool=False)
     text = autoscaler_row(full("east", 2), full("west", 5), other)
 
     assert re.findall("east|west|gpu", text) == ["east", "west"]

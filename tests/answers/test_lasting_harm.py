@@ -230,7 +230,7 @@ def test_rollback_names_the_victims_of_the_pod_that_preempts_before_it() -> None
     fix = rollback_fix(undo, snapshot.all(Pod)["default/db-0"], item, outcomes)
 
     assert fix is not None
-    assert (fix.codes, fix.trial.evicts) == (
+    assert (fix.codes, fix.trial.evicted_pods) == (
         ("undo-rollout", "recreate-pods"),
         ("default/batch-old-0",),
     )

@@ -97,7 +97,7 @@ def test_deadlocked_rollout_gets_a_fix_with_another_strategy() -> None:
     (fix,) = (each for each in explanation.fixes.items if each.codes == ("set-strategy",))
     assert fix.message == "set maxSurge 0 and maxUnavailable 1 in Deployment default/web"
     assert (fix.outcome.replaces_pods, fix.outcome.reaches_goal) == (True, True)
-    assert fix.trial.nodes == ("n1",)
+    assert fix.trial.best_nodes == ("n1",)
 
 
 def test_a_rollout_that_goes_on_by_itself_is_no_deadlock() -> None:
@@ -146,7 +146,7 @@ def test_fix_deletes_the_pod_of_an_abandoned_revision() -> None:
     assert explanation.fixes is not None
     assert [step.code for fix in explanation.fixes.items for step in fix.steps] == ["recreate-pods"]
     first = explanation.fixes.items[0]
-    assert first.trial.nodes == ("n1",)
+    assert first.trial.best_nodes == ("n1",)
     assert first.message == "delete default/db-0, to be recreated by the controller"
     assert (first.trial.waiting_count, first.trial.placed_count) == (3, 3)
     assert first.steps[0].command == "kubectl delete pod -n default db-0"

@@ -163,11 +163,11 @@ def test_scheduler_version_comes_from_the_snapshot() -> None:
 
 def kept_off(cluster: ClusterView, scheduler: KubeScheduler, key: str, name: str) -> bool:
     """Whether a pod's own node would refuse it, by a cluster in which it never was."""
-    placed = cluster.find(key)
+    placed = cluster.find_pod(key)
     assert placed is not None
     without = cluster.without_pods([key])
-    rules = scheduler.rules(placed, without)
-    if rules.rejection is not None or not rules.evaluates(name):
+    rules = scheduler.prepare_rules(placed, without)
+    if rules.prefilter_rejection is not None or not rules.evaluates(name):
         return True
     trace = rules.trace(without.nodes[name])
     return bool(trace.verdicts) and not trace.fits_without_nominated

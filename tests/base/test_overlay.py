@@ -54,7 +54,7 @@ def test_any_two_versions_are_compared(versions):
 
 def test_groups_follow_the_versions_and_stay_valid(versions):
     grouping = Grouping(tuple)
-    found = [grouping.of(items) for items, _ in versions]
+    found = [grouping.keys_by_group(items) for items, _ in versions]
 
     for groups, (_, plain) in zip(found, versions, strict=True):
         numbers = {value[0] for value in plain.values()}

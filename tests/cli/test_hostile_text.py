@@ -159,22 +159,22 @@ def test_hostile_text_stays_text_in_every_part_of_a_card(colour: bool, details: 
     step = ManualStep(
         text(),
         command=CommandLine.of("kubectl", text()),
-        confirm=CommandLine.of("kubectl", text()),
+        confirm_command=CommandLine.of("kubectl", text()),
         look_for=text(),
-        result=text(),
+        expected_result=text(),
     )
-    harmful = Fix((ManualStep(both := text()),), veto=BAD).with_description(both)
+    harmful = Fix((ManualStep(both := text()),), reason_to_avoid=BAD).with_description(both)
     card = Card(
         verdict=text(),
         rows=(Row(Label.REPORTED, text()), Row(Label.IN_GIT, text(), (f"+ {text()}",))),
         entries=(CardEntry("1 pod", text(), text(), (Row(Label.FIX, text()),)),),
-        more_entries=text(),
+        omitted_entries_text=text(),
         timeline=(TimelineEvent("0s", text()),),
         outlook=text(),
         also_reported=(text(),),
         what_to_do=WhatToDo(Fixes((Fix.of_manual_step(step),), avoid=(harmful,)), text()),
         next_question=None if details else NextQuestion("More", "why", text()),
-        basis=(text(),) if details else (),
+        footer_sentences=(text(),) if details else (),
     )
 
     cards = card, replace(card, what_to_do=None)  # a tall card with fixes omits its timeline

@@ -87,7 +87,7 @@ def test_watch_shows_progress_only_for_its_first_answer(monkeypatch):
     terminal = terminal_without_delay(monkeypatch)
     watcher = mock.Mock(wraps=progress.progress_bar)
     monkeypatch.setattr("kschedx.cli.commands.watch.progress_bar", watcher)
-    monkeypatch.setattr("kschedx.cli.sources.rereading.Rereader.changed", True)
+    monkeypatch.setattr("kschedx.cli.sources.rereading.Rereader.may_have_changed", True)
     # It would scan the answers that all tests of this process share.
     monkeypatch.setattr("kschedx.cli.garbage_collection.free_old_snapshots", lambda: None)
     clock = mock.Mock(wraps=time, **{"sleep.side_effect": [None, KeyboardInterrupt]})

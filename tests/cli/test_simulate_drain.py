@@ -310,7 +310,7 @@ def test_empty_selector_adds_no_nodes_to_the_drain(ask: Any) -> None:
 
 
 def test_restart_fix_names_all_cordoned_nodes() -> None:
-    assert RestartElsewhere("Deployment", "prod/web", nodes=("n1", "n2")).message == (
+    assert RestartElsewhere("Deployment", "prod/web", nodes_to_cordon=("n1", "n2")).message == (
         "restart Deployment prod/web while n1 and n2 are cordoned"
     )
 

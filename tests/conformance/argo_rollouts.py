@@ -57,11 +57,11 @@ def counts(case: Raw) -> Raw:
         status.abort,
         status.promote_full,
     )
-    moment = ObservedRollout(item, state, tuple(sets.values()), sets[state.current])
+    moment = ObservedRollout(item, state, tuple(sets.values()), sets[state.current_hash])
     new, stable = canary_counts(moment, status.canary.weights)
     return {
-        "maxSurge": item.limits.max_surge,
-        "maxUnavailable": item.limits.max_unavailable,
+        "maxSurge": item.rollout_limits.max_surge,
+        "maxUnavailable": item.rollout_limits.max_unavailable,
         "new": new,
         "stable": stable,
         "reached": is_step_reached(moment, status.canary.weights),
@@ -92,7 +92,7 @@ class OneNode(World):
             self.peak = max(self.peak, sum(self.sizes.values()))
 
     def delete(self, key: str, **_: Any) -> None:
-        self.remove(key)
+        self.remove_pod(key)
 
     def start_pods(self, room: float) -> bool:
         """Start the waiting pods that fit, the oldest first, and return whether there were any."""
@@ -113,7 +113,7 @@ def settle(world: OneNode, owner: Owner, room: float, *, promote: bool) -> None:
     while quiet < TICKS_UNTIL_REST:
         world.dirty[owner] = None
         reconcile(world)
-        if controller.aborts_after is not None:
+        if controller.abort_after_seconds is not None:
             controller.abort()
         if promote and quiet == TICKS_UNTIL_PROMOTION:
             controller.promote()
@@ -158,8 +158,8 @@ def rest(world: OneNode, owner: Owner) -> Raw:
 def update(case: Raw) -> Raw:
     """Run the Rollout with its first template, and then make each change."""
     item, world = msgspec.convert(case["rollout"], ArgoRollout), OneNode()
-    if item.not_simulated:
-        return {"invalid": item.not_simulated}
+    if item.not_simulated_reason:
+        return {"invalid": item.not_simulated_reason}
     owner, simulation, after = Owner.of(item), Simulation(world), []
     simulation.apply_workloads([item])
     controller = controller_of(world, owner)

@@ -32,9 +32,9 @@ from tests.loading import snapshot_from_objects
 
 STAND_IN = Timing(
     stop_seconds=Fraction(4, 10),
-    gone_seconds=Fraction(3, 10),
+    removal_seconds=Fraction(3, 10),
     start_seconds=Fraction(1, 10),
-    still_seconds=2,
+    idle_limit_seconds=2,
 )
 """The kubelet stand-in of the recordings, and how long nothing happens between their steps."""
 
@@ -67,11 +67,11 @@ def maintenance_of(record: Mapping[str, Any], version: str) -> Maintenance:
         if action["kind"] == "drain"
         else NodeReplacement(
             surge=action["surge"],
-            at_once=action["at_once"],
+            parallel_drain_count=action["at_once"],
             cordon_first=action["cordon_first"],
-            comes_back=NodeReturn(action["comes_back"]),
-            by_force=action["on_failure"] == "force",
-            models=tuple(msgspec.convert(node, Node) for node in action["fresh"]),
+            node_return=NodeReturn(action["comes_back"]),
+            replaces_by_force=action["on_failure"] == "force",
+            nodes_to_copy=tuple(msgspec.convert(node, Node) for node in action["fresh"]),
         ),
         STAND_IN if stop is None else replace(STAND_IN, stop_seconds=Fraction(stop)),
     )
@@ -101,12 +101,12 @@ def end_of(record: Mapping[str, Any], played: SimulatedMaintenance) -> dict[str,
     """As the comparison reads it."""
     return {
         "id": record["id"],
-        "completes": not played.stopped_at,
-        "stopped_at": played.stopped_at,
+        "completes": not played.stuck_node_name,
+        "stopped_at": played.stuck_node_name,
         "blocked": {
             blocked.pod.pod.name: _why(blocked)
-            for node in played.drained
-            for blocked in node.blocked
+            for node in played.node_drains
+            for blocked in node.blocked_pods
         },
         "pods": [
             {
@@ -128,9 +128,9 @@ def _was_ready(live: LivePod) -> bool:
 
 
 def _why(blocked: UnevictedPod) -> str:
-    if blocked.why in (BlockReason.BUDGET, BlockReason.NOT_COUNTED):
+    if blocked.block_reason in (BlockReason.BUDGET, BlockReason.NOT_COUNTED):
         return f"budget {blocked.budgets[0].partition('/')[2]}"
-    return str(blocked.why.value)
+    return str(blocked.block_reason.value)
 
 
 def main() -> None:

@@ -60,22 +60,26 @@ def replay_line(line: bytes) -> dict[str, Any]:
         snapshot
     )
     before = snapshot.all(Pod)
-    placed = [pod for pods in found.existing.values() for pod in pods]
+    placed = [pod for pods in found.pods_by_existing_node.values() for pod in pods]
     placed += [pod for node in found.new_nodes for pod in node.pods]
     relaxed = {pod.key: given_up for pod in placed if (given_up := _given_up(before[pod.key], pod))}
     outcome = {
-        "existing": {node: sorted(p.key for p in pods) for node, pods in found.existing.items()},
+        "existing": {
+            node: sorted(p.key for p in pods) for node, pods in found.pods_by_existing_node.items()
+        },
         "new": [
             _new_node(node, _shares_relaxation(node, found.new_nodes)) for node in found.new_nodes
         ],
-        "errors": {pod: _error(refused, before[pod]) for pod, refused in found.refused.items()},
+        "errors": {
+            pod: _error(refused, before[pod]) for pod, refused in found.refusals_by_pod.items()
+        },
         "relaxed": relaxed,
     }
     return {
         "id": case.id,
         "notSynced": found.waits_for_launch or None,
         "nodePools": list(found.node_pools),
-        "skippedNodePools": {name: _why_skipped(name, found) for name in found.skipped},
+        "skippedNodePools": {name: _why_skipped(name, found) for name in found.skip_reason_by_pool},
         "rejected": found.rejected,
         "notConsidered": list(found.not_considered),
         "outcomes": [outcome],
@@ -84,10 +88,10 @@ def replay_line(line: bytes) -> dict[str, Any]:
 
 def _why_skipped(name: str, found: Plan) -> str:
     if name not in found.unmet_min_values:
-        return found.skipped[name]
+        return found.skip_reason_by_pool[name]
     labels = " ".join(found.unmet_min_values[name])
     unmet = f"minValues requirement is not met for label(s) (label(s)=[{labels}])"
-    return f"{found.skipped[name]}: {unmet}"
+    return f"{found.skip_reason_by_pool[name]}: {unmet}"
 
 
 def _shares_relaxation(node: PlannedNode, planned: Sequence[PlannedNode]) -> bool:
@@ -97,7 +101,7 @@ def _shares_relaxation(node: PlannedNode, planned: Sequence[PlannedNode]) -> boo
 
 
 def _new_node(node: PlannedNode, relaxed_choice: bool) -> dict[str, Any]:
-    machines = sort_by_price(node.machines, node.requirements)
+    machines = sort_by_price(node.instance_types, node.requirements)
     price = machines[0].price(node.requirements)
     verdict = {
         "nodePool": node.template.name,
@@ -109,7 +113,7 @@ def _new_node(node: PlannedNode, relaxed_choice: bool) -> dict[str, Any]:
             for requirement in _claim_requirements(node)
             if requirement.key not in (REGISTERED, INITIALIZED)
         },
-        "requests": {name: f"{value}m" for name, value in node.needs.items()},
+        "requests": {name: f"{value}m" for name, value in node.requests.items()},
     }
     return verdict | ({"minValuesRelaxed": True} if relaxed_choice else {})
 
@@ -118,12 +122,12 @@ def _claim_requirements(node: PlannedNode) -> list[KarpenterRequirement]:
     """The requirements of the NodeClaim that Karpenter would create."""
     capacity_types = {
         value
-        for machine in node.machines
+        for machine in node.instance_types
         for offering in machine.offerings
         if offering.launchable and offering.is_compatible(node.requirements)
         for value in offering.requirements[CAPACITY_TYPE].values
     }
-    more = [exact_requirement(INSTANCE_TYPE, *(machine.name for machine in node.machines))]
+    more = [exact_requirement(INSTANCE_TYPE, *(machine.name for machine in node.instance_types))]
     if capacity_types:
         more.append(exact_requirement(CAPACITY_TYPE, *capacity_types))
     return list(intersect_requirements(node.requirements, more).values())
@@ -140,8 +144,8 @@ def _terms(requirement: KarpenterRequirement) -> list[str]:
 
 
 def _error(refused: NodePoolRefusals, pod: Pod) -> dict[str, Any]:
-    if refused.overall is not None:
-        return {"text": refusal_text(refused.overall), "kind": kind_of(refused.overall)}
+    if refused.for_all_pools is not None:
+        return {"text": refusal_text(refused.for_all_pools), "kind": kind_of(refused.for_all_pools)}
     by_pool = []
     for name, reason in refused.by_pool.items():
         entry: dict[str, Any] = {

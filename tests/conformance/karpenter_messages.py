@@ -43,9 +43,9 @@ _GENERAL_KINDS: Final = {
 def kind_of(reason: NodePoolRefusal) -> str:
     match reason:
         case refusals.Incompatible():
-            return "volumeTopology" if reason.of_volumes else "requirements"
+            return "volumeTopology" if reason.is_about_volumes else "requirements"
         case refusals.LimitReached():
-            return "nodeLimit" if reason.nodes else "limits"
+            return "nodeLimit" if reason.is_node_limit else "limits"
         case refusals.GeneralRefusal():
             return _GENERAL_KINDS[reason]
     return _KINDS[type(reason)]
@@ -63,14 +63,14 @@ def _text(reason: NodePoolRefusal, pod: Pod) -> str:
         case refusals.Clashes():
             return "; ".join(map(_clash, reason.clashes))
         case refusals.Incompatible():
-            volume = "volume " if reason.of_volumes else ""
+            volume = "volume " if reason.is_about_volumes else ""
             return f"incompatible {volume}requirements, {_text(reason.reason, pod)}"
         case NoDomain():
             return _no_domain(reason)
         case refusals.LimitReached():
             problem = (
                 "node limits have been exhausted"
-                if reason.nodes
+                if reason.is_node_limit
                 else "all available instance types exceed limits"
             )
             return f"{problem} for nodepool (NodePool={reason.node_pool})"
@@ -99,7 +99,7 @@ def _no_domain(reason: NoDomain) -> str:
     if len(shown) > _MAX_COUNTS_SHOWN:
         counts += f" and {len(shown) - _MAX_COUNTS_SHOWN} other(s)"
     return (
-        f"unsatisfiable topology constraint for {reason.rule}, key={reason.label} (counts = "
+        f"unsatisfiable topology constraint for {reason.rule}, key={reason.topology_key} (counts = "
         f"{counts}, podDomains = {requirement_text(reason.pod_domains)}, "
         f"nodeDomains = {requirement_text(reason.node_domains)}"
     )
@@ -108,7 +108,7 @@ def _no_domain(reason: NoDomain) -> str:
 def _no_instance_type(reason: NoInstanceType, pod: Pod) -> str:
     requirements = ", ".join(sorted(map(requirement_text, reason.requirements.values())))
     problem = _problem(reason)
-    typo = problem == _TOO_LARGE and reason.needs.get(CPU, 0) >= _CPU_LOOKS_LIKE_A_TYPO
+    typo = problem == _TOO_LARGE and reason.requests.get(CPU, 0) >= _CPU_LOOKS_LIKE_A_TYPO
     return (
         f"{problem}, requirements={requirements}, resources={_resources(reason, pod)}"
         f"{' (CPU request >= 1 Million, m vs M typo?)' if typo else ''}"
@@ -151,9 +151,9 @@ def _resources(reason: NoInstanceType, pod: Pod) -> str:
     units = _units([*(daemon for group in reason.daemons for daemon in group), pod])
     overheads = [room.total(*map(room.requests_of, group)) for group in reason.daemons if group]
     if not overheads:
-        return _show(reason.needs, units)
-    low = _show(room.total(reduce(room.smallest, overheads), reason.needs), units)
-    high = _show(room.total(room.largest(overheads), reason.needs), units)
+        return _show(reason.requests, units)
+    low = _show(room.total(reduce(room.smallest, overheads), reason.requests), units)
+    high = _show(room.total(room.largest(overheads), reason.requests), units)
     return low if low == high else f"min={low}, max={high}"
 
 

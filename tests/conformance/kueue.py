@@ -40,7 +40,7 @@ def outcome_of(snapshot: Snapshot) -> Json:
     later = [_round(later_round, calendar) for later_round in result.later_rounds(LATER_ROUNDS)]
     queues = {
         name: _condition(*kueue_messages.active_condition(queue))
-        | {"weightedShare": queue.weighted_share, "waiting": list(queue.waiting)}
+        | {"weightedShare": queue.weighted_share, "waiting": list(queue.waiting_keys)}
         for name, queue in result.cluster_queues.items()
     }
     endless = bool(later and later[-1]["evicted"])
@@ -78,7 +78,9 @@ def _workload(verdict: WorkloadVerdict, result: AdmissionRound, calendar: Calend
     answer = _condition(*kueue_messages.quota_reserved_condition(verdict, result, calendar)) | {
         "state": verdict.state.value,
         "preempts": {
-            key: e.preemption for key, e in evictions.items() if e and e.by == verdict.workload.key
+            key: e.preemption
+            for key, e in evictions.items()
+            if e and e.preemptor_key == verdict.workload.key
         },
     }
     if verdict.state is AdmissionState.WAITING:
@@ -95,7 +97,7 @@ def _workload(verdict: WorkloadVerdict, result: AdmissionRound, calendar: Calend
     return answer | {
         "clusterQueue": verdict.cluster_queue,
         "podSets": pod_sets,
-        "checks": list(verdict.checks),
+        "checks": list(verdict.admission_checks),
     }
 
 

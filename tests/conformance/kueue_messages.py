@@ -86,24 +86,24 @@ def quota_reserved_condition(
         )
     if verdict.last_try:
         return "Pending", try_message(verdict.last_try)
-    if verdict.eviction and not (verdict.eviction.recorded and recorded):
+    if verdict.eviction and not (verdict.eviction.is_in_status and recorded):
         return "Pending", eviction_message(verdict, replay)
     return (recorded.reason, recorded.message) if recorded else ("", "")
 
 
 def try_message(tried: AdmissionTry) -> str:
     """Return Kueue's message about a try that did not end in admission."""
-    if tried.invalid:
-        texts = [_invalid(invalid) for invalid in tried.invalid]
+    if tried.invalid_resources:
+        texts = [_invalid(invalid) for invalid in tried.invalid_resources]
         listed = texts[0] if len(texts) == 1 else f"[{', '.join(texts)}]"
-        if tried.invalid[0].bound == "limits":
+        if tried.invalid_resources[0].bound == "limits":
             return f"resources validation failed: {listed}"
         return f"resources didn't satisfy LimitRange constraints: {listed}"
     text = _FIXED.get(tried.obstacle) or "; ".join(
         f"couldn't assign flavors to pod set {pod_set.name}: "
-        + ", ".join(sorted(map(_misfit, pod_set.misfits)))
+        + ", ".join(sorted(map(_misfit, pod_set.flavor_rejections)))
         for pod_set in tried.pod_sets
-        if pod_set.misfits
+        if pod_set.flavor_rejections
     )
     if tried.obstacle is QueueObstacle.PREEMPTING:
         return f"{text}. Pending the preemption of {len(tried.victims)} workload(s)"
@@ -113,17 +113,17 @@ def try_message(tried: AdmissionTry) -> str:
 def eviction_message(verdict: WorkloadVerdict, replay: AdmissionRound) -> str:
     """Return the message of the condition Evicted; empty if the Workload is not evicted."""
     eviction = verdict.eviction
-    if eviction is None or eviction.recorded:
+    if eviction is None or eviction.is_in_status:
         recorded = verdict.workload.status.condition("Evicted", "True")
         return recorded.message if eviction and recorded else ""
-    if not eviction.by:
+    if not eviction.preemptor_key:
         return _EVICTIONS[eviction.reason]
 
     def path(other: WorkloadVerdict) -> str:
         above = replay.cluster_queues[other.cluster_queue].cohorts
         return "/".join(("", *reversed(above), other.cluster_queue))
 
-    preemptor = replay.workloads[eviction.by]
+    preemptor = replay.workloads[eviction.preemptor_key]
     metadata = preemptor.workload.metadata
     uid, job = (value or "UNKNOWN" for value in (metadata.uid, metadata.labels.get(_JOB_UID)))
     return (
@@ -135,12 +135,13 @@ def eviction_message(verdict: WorkloadVerdict, replay: AdmissionRound) -> str:
 
 def active_condition(queue: QueueStanding) -> tuple[str, str]:
     """Return the reason and message of a ClusterQueue's condition Active."""
-    if not queue.inactive:
+    if not queue.inactive_reasons:
         return "Ready", "Can admit new workloads"
     texts = (
-        _INACTIVE[inactivity.reason] + ",".join(inactivity.names) for inactivity in queue.inactive
+        _INACTIVE[inactivity.reason] + ",".join(inactivity.names)
+        for inactivity in queue.inactive_reasons
     )
-    return queue.inactive[0].reason, f"Can't admit new workloads: {', '.join(texts)}."
+    return queue.inactive_reasons[0].reason, f"Can't admit new workloads: {', '.join(texts)}."
 
 
 def _invalid(invalid: InvalidResources) -> str:

@@ -36,19 +36,19 @@ def replay_line(line: bytes) -> dict[str, Any]:
     pod = cluster.waiting[case.pod]
     attempt = scheduler.attempt(pod, cluster)
     verdict: dict[str, Any] = {"id": case.id, "version": VERSION, "error": attempt.error}
-    held = scheduler.rules(pod, cluster).nominated
+    held = scheduler.prepare_rules(pod, cluster).nominated_pods_by_node
     verdict["nodes"] = {
         name: _node(trace, with_nominated=name in held) for name, trace in attempt.traces.items()
     }
     if attempt.scores:
-        nodes = [cluster.nodes[name] for name in attempt.feasible]
-        verdict["weights"] = dict(attempt.weights)
+        nodes = [cluster.nodes[name] for name in attempt.feasible_nodes]
+        verdict["weights"] = dict(attempt.score_weights)
         verdict["scores"] = {
             name: {**score, "total": attempt.scores[name].total}
             for name, score in _points(attempt.scores).items()
         }
         verdict["offScores"] = _points(score_nodes(OPTIONAL_PRIORITIES, pod, cluster, nodes))
-    verdict["selected"] = sorted(attempt.winners, reverse=True)
+    verdict["selected"] = sorted(attempt.best_nodes, reverse=True)
     verdict["message"] = attempt.message
     if attempt.preemption is not None:
         verdict |= _preemption(pod, cluster, attempt.preemption)
@@ -90,7 +90,7 @@ def _amounts(causes: Iterable[Cause]) -> Iterable[dict[str, Any]]:
 def _preemption(pod: PodView, cluster: ClusterView, preemption: Preemption) -> dict[str, Any]:
     cleared = {
         node: [other.key for other in displaced_nominees(pod, node, cluster)]
-        for node in preemption.best
+        for node in preemption.best_nodes
     }
     if preemption.eligible and not preemption.stays_nominated:
         cleared[""] = [pod.key]
@@ -100,11 +100,11 @@ def _preemption(pod: PodView, cluster: ClusterView, preemption: Preemption) -> d
         "candidates": {
             node: {
                 "pods": [victim.key for victim in candidate.victims],
-                "pdbViolations": candidate.violations,
+                "pdbViolations": candidate.budget_violation_count,
             }
             for node, candidate in preemption.candidates.items()
         },
-        "nominated": list(preemption.best),
+        "nominated": list(preemption.best_nodes),
         "clears": {node: pods for node, pods in cleared.items() if pods},
     }
 

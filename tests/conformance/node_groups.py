@@ -32,12 +32,12 @@ def answer(case: Object) -> ScaleUp:
     release = parse_release(RELEASE)
     objects = [msgspec.json.encode(item) for item in case["objects"] if not _of_blank(item)]
     cluster = ClusterView.of(snapshot_from_objects(objects, release), Accounting.of(release))
-    pod = cluster.find(case["pod"])
+    pod = cluster.find_pod(case["pod"])
     assert pod is not None
     config = case.get("config")
     configuration = KubeConfiguration() if config is None else parse_configuration(config)
     scheduler = KubeScheduler(release, configuration)
-    return NodeGroupAnswers(cluster, scheduler).answer(pod.pod)
+    return NodeGroupAnswers(cluster, scheduler).predict_scale_up(pod.pod)
 
 
 def _of_blank(item: Object) -> bool:
@@ -62,12 +62,16 @@ def main() -> int:
         if verdict.get("error") or verdict.get("preEnqueue"):
             continue
         found = answer(case)
-        if found.reason:
+        if found.pod_ignored_reason:
             continue
         kept.append({**case, "fits": fits(verdict)})
-        if (found.node is not None) != fits(verdict):
+        if (found.expected_node is not None) != fits(verdict):
             failed += 1
-            print(f"--- {case['id']}: wanted {fits(verdict)}", found.answers, verdict.get("nodes"))
+            print(
+                f"--- {case['id']}: wanted {fits(verdict)}",
+                found.group_answers,
+                verdict.get("nodes"),
+            )
     if len(sys.argv) > 3:
         text = "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in kept)
         Path(sys.argv[3]).write_bytes(gzip.compress(text.encode(), mtime=0))

@@ -35,7 +35,7 @@ def _refusal(case: dict[str, Any]) -> tuple[SecurityRefusal | None, Admission]:
 
 def verdict(case: dict[str, Any]) -> list[str]:
     refusal, _ = _refusal(case)
-    return refusal.reasons.split(", ") if refusal else []
+    return refusal.violations_text.split(", ") if refusal else []
 
 
 def fix_patch(case: dict[str, Any]) -> tuple[Operation, ...]:

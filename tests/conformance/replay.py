@@ -46,7 +46,7 @@ def replay_line(line: bytes, k8s_version: str) -> dict[str, Any]:
         release = parse_release(k8s_version, _gates(case.gates))
         snapshot = snapshot_from_objects(case.objects, release)
         cluster = ClusterView.of(snapshot, Accounting.of(release))
-        pod = cluster.find(case.pod)
+        pod = cluster.find_pod(case.pod)
         if pod is None:
             raise KschedxError("no-such-pod", f"pod not found: {case.pod}")
         configuration = (
@@ -75,7 +75,7 @@ def _allocations(
     found: dict[str, list[list[str]]] = {}
     if not attempt.traces:
         return found
-    rules = scheduler.rules(attempt.pod, cluster)
+    rules = scheduler.prepare_rules(attempt.pod, cluster)
     devices = rules.devices
     if devices is None:
         return found
@@ -114,14 +114,14 @@ def _verdict(attempt: Attempt, release: Release) -> dict[str, Any]:
     if attempt.error and attempt.preemption is None:
         return {"schedulerError": True, "message": attempt.error}
     verdict: dict[str, Any] = {"message": attempt.message}
-    if attempt.held is not None:
-        if not attempt.held.plugin:
+    if attempt.pre_enqueue_rejection is not None:
+        if not attempt.pre_enqueue_rejection.plugin:
             return {"error": attempt.message}
-        return verdict | {"preEnqueue": _rejection(attempt.held, release)}
-    if attempt.prefilter is not None:
-        verdict["preFilter"] = _rejection(attempt.prefilter, release)
-    elif attempt.narrowed_to is not None:
-        verdict["preFilterNodes"] = sorted(attempt.narrowed_to)
+        return verdict | {"preEnqueue": _rejection(attempt.pre_enqueue_rejection, release)}
+    if attempt.prefilter_rejection is not None:
+        verdict["preFilter"] = _rejection(attempt.prefilter_rejection, release)
+    elif attempt.prefilter_node_names is not None:
+        verdict["preFilterNodes"] = sorted(attempt.prefilter_node_names)
     verdict["nodes"] = {
         node: {"code": "Success"}
         if (first := trace.reported_verdict) is None
@@ -131,19 +131,19 @@ def _verdict(attempt: Attempt, release: Release) -> dict[str, Any]:
     verdict["scores"] = {
         node: {**score.weighted, "total": score.total} for node, score in attempt.scores.items()
     }
-    verdict["selected"] = list(attempt.winners)
+    verdict["selected"] = list(attempt.best_nodes)
     if attempt.preemption is not None:
         verdict["preemptionEligible"] = attempt.preemption.eligible
         verdict["preemptionEligibleReason"] = attempt.preemption.ineligible_reason
         verdict["candidates"] = {
             node: {
                 "pods": [victim.key for victim in candidate.victims],
-                "pdbViolations": candidate.violations,
-                "equals": [other.key for other in candidate.equivalent_pods],
+                "pdbViolations": candidate.budget_violation_count,
+                "equals": [other.key for other in candidate.alternative_victims],
             }
             for node, candidate in attempt.preemption.candidates.items()
         }
-        verdict["nominated"] = list(attempt.preemption.best)
+        verdict["nominated"] = list(attempt.preemption.best_nodes)
         verdict["released"] = list(attempt.preemption.claims_to_deallocate)
     return verdict
 

@@ -35,9 +35,9 @@ from tests.loading import snapshot_from_objects
 
 STAND_IN = Timing(
     stop_seconds=Fraction(3, 10),
-    gone_seconds=Fraction(3, 10),
+    removal_seconds=Fraction(3, 10),
     start_seconds=Fraction(15, 100),
-    still_seconds=8,
+    idle_limit_seconds=8,
 )
 """The kubelet stand-in of the recordings, and when they count the world as standing still."""
 RECORDED = FIXTURES / "conformance"
@@ -122,11 +122,11 @@ def rollout_of(
         steps,
         timing,
         never_ready=record.get("assume") == "new-revision-never-ready",
-        also=tuple(
+        other_workloads=tuple(
             _workload(merged(_raw(record, other), patch), version)
             for other, patch in record.get("also", {}).items()
         ),
-        arrivals=arrivals,
+        extra_pods_by_trigger=arrivals,
     )
 
 
@@ -185,7 +185,7 @@ def end_of(record: Mapping[str, Any], played: SimulatedRollout) -> dict[str, Any
 def _deadline_exceeded(played: SimulatedRollout) -> bool:
     """Whether a Deployment says so when the recording ends."""
     missed = played.missed_deadline
-    ends_at = played.world.last_change + (STAND_IN.still_seconds or 0)
+    ends_at = played.world.last_change + (STAND_IN.idle_limit_seconds or 0)
     return missed is not None and missed.at < ends_at and not played.complete
 
 

@@ -33,7 +33,7 @@ def test_grouped_results_equal_those_of_single_nodes(family):
         try:
             snapshot = snapshot_from_objects(case.objects, release)
             cluster = ClusterView.of(snapshot, Accounting.of(release))
-            rules = scheduler.rules(cluster.find(case.pod), cluster)
+            rules = scheduler.prepare_rules(cluster.find_pod(case.pod), cluster)
             nodes = (node for name, node in cluster.nodes.items() if rules.evaluates(name))
             single = [(node.name, rules.trace(node)) for node in nodes]
         except (KschedxError, CycleError, KeyError):  # KeyError: a pod of another scheduler
@@ -42,7 +42,9 @@ def test_grouped_results_equal_those_of_single_nodes(family):
         grouped = rules.traces(cluster, every=True)
 
         assert list(grouped.items()) == single, case.id
-        assert list(grouped.causes.items()) == [(name, trace.causes) for name, trace in single]
+        assert list(grouped.causes_by_node.items()) == [
+            (name, trace.causes) for name, trace in single
+        ]
         for outcome in FilterResult:
             names = tuple(name for name, trace in single if trace.outcome is outcome)
             assert grouped.nodes_with_outcome(outcome) == names

@@ -14,7 +14,7 @@ FOLDER = Path(__file__).parents[1] / "fixtures" / "conformance" / "databases"
 
 def test_exactly_the_judged_operators_count_as_compared():
     judged = {(version.partition("/")[0], kind) for version, kind in KINDS.values()}
-    compared = {key for key, row in REPLACEMENTS.items() if row.is_compared}
+    compared = {key for key, row in REPLACEMENTS.items() if row.is_model_verified}
 
     assert compared == {key for key in judged if REPLACEMENTS[key].deletes_pods}
 

@@ -51,7 +51,7 @@ def screens(family, case):
     """
     setup = set_up(scheduler_of(family, case))
     objects = [msgspec.Raw(json.dumps(item).encode()) for item in case["objects"]]
-    snapshot = snapshot_from_objects(objects, setup.server)
+    snapshot = snapshot_from_objects(objects, setup.server_release)
     for key in (None, *snapshot.all(Pod)):
         question = WhyQuestion(key, with_fixes=key == case.get("pod"))
         yield f"{case['id']} {key}", render_why(why(snapshot, question, setup), Style())

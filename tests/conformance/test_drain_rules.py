@@ -32,7 +32,11 @@ def codes(name: str, code: str) -> int:
 
 def stays(name: str) -> set[str]:
     """Why pods stay."""
-    return {blocked.why.value for node in played(name).drained for blocked in node.blocked}
+    return {
+        blocked.block_reason.value
+        for node in played(name).node_drains
+        for blocked in node.blocked_pods
+    }
 
 
 def readiness(name: str, workload: str) -> tuple[int, int, int]:
@@ -46,8 +50,8 @@ def test_1_all_nodes_are_cordoned_first_and_each_has_its_own_timeout() -> None:
     maintenance = played("drain-all-by-selector")
 
     assert [event.action for event in maintenance.node_events[:3]] == ["cordoned"] * 3
-    assert [node.drained for node in maintenance.drained] == [True, False, False]
-    assert all(node.ended - node.began >= 32 for node in maintenance.drained[1:])
+    assert [node.is_drained for node in maintenance.node_drains] == [True, False, False]
+    assert all(node.ended_at - node.began_at >= 32 for node in maintenance.node_drains[1:])
 
 
 @pytest.mark.parametrize(
@@ -75,13 +79,13 @@ def test_3_a_refused_eviction_is_tried_again_and_an_error_is_not() -> None:
     budget = maintenance_of(RECORDS["budget-one-after-the-other"], "1.35")
     slow = replace(budget, timing=Timing(stop_seconds=1, start_seconds=7)).simulate()
     refused = {event.pod.key for event in slow.world.events if event.code == "eviction-refused"}
-    evicted = [event.at for event in slow.world.events if event.code == "deleted"]
+    evicted = [event.at_seconds for event in slow.world.events if event.code == "deleted"]
     assert len(refused) == 2
     assert [round(at) for at in evicted] == [0, 10, 21]  # at once, then every 5 s
 
-    (node,) = played("two-budgets-one-pod").drained
-    assert (len(node.blocked), node.evicted) == (2, 1)
-    assert node.ended - node.began < 5
+    (node,) = played("two-budgets-one-pod").node_drains
+    assert (len(node.blocked_pods), node.evicted) == (2, 1)
+    assert node.ended_at - node.began_at < 5
 
 
 def test_4_a_drain_waits_until_pods_are_gone_not_until_their_replacements_run() -> None:
@@ -117,13 +121,13 @@ def test_7_two_budgets_and_budgets_that_cannot_be_counted_allow_nothing() -> Non
     assert played("budget-of-the-whole-namespace").succeeds
     with_daemon_set = "budget-of-the-whole-namespace-with-a-daemonset"
     assert stays(with_daemon_set) == {"not-counted"}
-    assert played(with_daemon_set).drained[0].ended > 100  # despite --timeout=32s
+    assert played(with_daemon_set).node_drains[0].ended_at > 100  # despite --timeout=32s
 
 
 def test_8_pods_without_a_controller_are_evicted_down_to_min_available() -> None:
-    (node,) = played("bare-pods-count-budget").drained
+    (node,) = played("bare-pods-count-budget").node_drains
 
-    assert (node.evicted, len(node.blocked)) == (1, 1)
+    assert (node.evicted, len(node.blocked_pods)) == (1, 1)
 
 
 def test_9_unready_pods_count_against_the_budget_and_are_guarded_by_it() -> None:
@@ -152,7 +156,7 @@ def test_12_a_cordoned_node_counts_as_an_empty_domain_for_topology_spread() -> N
 
 def test_13_without_spare_capacity_one_pod_can_wait_for_its_node_but_not_two() -> None:
     assert played("anti-affinity-as-many-as-nodes").succeeds
-    assert played("no-room-budget").stopped_at == "n1"
+    assert played("no-room-budget").stuck_node_name == "n1"
     assert played("anti-affinity-as-many-as-nodes-surge").succeeds
     assert codes("anti-affinity-as-many-as-nodes-surge", "unschedulable") == 0
 

@@ -45,9 +45,9 @@ def verdicts(snapshot: Snapshot) -> list[Any]:
                 (
                     verdict.state,
                     verdict.obstacle,
-                    verdict.place,
-                    number.get(verdict.behind),
-                    len(verdict.checks),
+                    verdict.queue_position,
+                    number.get(verdict.blocking_workload_key),
+                    len(verdict.admission_checks),
                 ),
                 [(each.count, sorted(each.requests.values())) for each in verdict.pod_sets],
                 sorted(number[victim.key] for victim in verdict.victims),

@@ -11,7 +11,9 @@ RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance" / "node-groups
 def test_fit_on_a_new_node_equals_the_real_scheduler() -> None:
     cases = lines(str(RECORDED))
 
-    differ = [case["id"] for case in cases if (answer(case).node is not None) != case["fits"]]
+    differ = [
+        case["id"] for case in cases if (answer(case).expected_node is not None) != case["fits"]
+    ]
 
     assert len(cases) >= 60
     assert differ == []

@@ -45,7 +45,7 @@ def with_recorded(case: dict[str, Any], message: str) -> list[msgspec.Raw]:
 def test_report_agrees_with_the_recorded_message_and_fits_the_width(family: str) -> None:
     for case, verdict in zip(lines(family, "cases"), lines(family, "verdicts"), strict=True):
         message = verdict.get("message", "")
-        held = snapshot_from_objects(with_recorded(case, message), CHOICE.server)
+        held = snapshot_from_objects(with_recorded(case, message), CHOICE.server_release)
         for question in (WhyQuestion(case["pod"]), WhyQuestion(case["pod"], with_nodes=True)):
             report = why(held, question, CHOICE)
             found = report.explanations[0]

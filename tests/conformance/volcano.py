@@ -139,7 +139,7 @@ def events(session: Session, closing: WrittenStatuses) -> Iterator[str]:
             yield f"PodGroup {task.job.key} Normal Evict {reason}"
     for key, job in session.jobs.items():
         if closing.groups[key].phase in ("Unknown", "Pending", "Inqueue"):
-            waiting = f"{len(job.pending())}/{len(job.tasks)} tasks in gang unschedulable"
+            waiting = f"{len(job.pending_tasks())}/{len(job.tasks)} tasks in gang unschedulable"
             yield f"PodGroup {key} Warning Unschedulable {waiting}: {closing.messages[key]}"
         elif closing.groups[key] != without_times(job.group.status):
             yield f"PodGroup {key} Normal Scheduled pod group is ready"
@@ -185,7 +185,7 @@ def outcome(session: Session, closing: WrittenStatuses, objects: list[Object]) -
     before = {o["metadata"]["name"]: o for o in objects if o["kind"] == "Queue"}
     queues = {name: quantities(held) for name, held in held_by_queues(session).items()}
     return {
-        "by_chance": session.by_chance,
+        "by_chance": session.depends_on_chance,
         "binds": session.binds,
         "evictions": sorted(task.key for task, _, _ in session.evictions),
         "evict_reasons": {task.key: reason for task, reason, _ in session.evictions},

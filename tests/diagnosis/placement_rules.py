@@ -26,5 +26,5 @@ def template_changes(explanation: Explanation) -> list[str]:
         edit.message
         for fix in explanation.fixes.items
         for edit in fix.edits
-        if isinstance(edit, PodEdit) or (isinstance(edit, ManualStep) and edit.in_template)
+        if isinstance(edit, PodEdit) or (isinstance(edit, ManualStep) and edit.changes_template)
     ]

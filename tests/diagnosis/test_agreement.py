@@ -22,15 +22,15 @@ from kschedx.replay.engine.traces import NodeTrace, PluginResult
 TEXTS: dict[str, tuple[str, FitErrorText | None]] = {
     "counted reasons": (
         "0/12 nodes are available: 10 Insufficient cpu, 2 Too many pods.",
-        FitErrorText(12, reasons={"Insufficient cpu": 10, "Too many pods": 2}),
+        FitErrorText(12, node_count_by_reason={"Insufficient cpu": 10, "Too many pods": 2}),
     ),
     "preemption's part": (
         "0/3 nodes are available: 3 Insufficient cpu. no new claims to deallocate, preemption: "
         "0/3 nodes are available: 3 No preemption victims found for incoming pod.",
         FitErrorText(
             3,
-            reasons={"Insufficient cpu": 3},
-            tail="no new claims to deallocate, preemption: 0/3 nodes are available: "
+            node_count_by_reason={"Insufficient cpu": 3},
+            preemption_text="no new claims to deallocate, preemption: 0/3 nodes are available: "
             "3 No preemption victims found for incoming pod",
         ),
     ),
@@ -39,19 +39,23 @@ TEXTS: dict[str, tuple[str, FitErrorText | None]] = {
         "1 Preemption is not helpful for scheduling..",
         FitErrorText(
             1,
-            reasons={"Insufficient cpu": 1},
-            tail="preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling",
+            node_count_by_reason={"Insufficient cpu": 1},
+            preemption_text="preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling",
         ),
     ),
     "rejected before nodes": (
         '0/6 nodes are available: persistentvolumeclaim "a.b" not found. not found',
-        FitErrorText(6, prefilter='persistentvolumeclaim "a.b" not found', tail="not found"),
+        FitErrorText(
+            6, prefilter='persistentvolumeclaim "a.b" not found', preemption_text="not found"
+        ),
     ),
     "a reason with a comma": (
         "0/2 nodes are available: 2 node(s) had taint {a: b}, that the pod didn't tolerate.",
-        FitErrorText(2, reasons={"node(s) had taint {a: b}, that the pod didn't tolerate": 2}),
+        FitErrorText(
+            2, node_count_by_reason={"node(s) had taint {a: b}, that the pod didn't tolerate": 2}
+        ),
     ),
-    "no reasons": ("0/2 nodes are available:", FitErrorText(2, reasons={})),
+    "no reasons": ("0/2 nodes are available:", FitErrorText(2, node_count_by_reason={})),
     "a number that no cluster has": (f"0/{'9' * 5000} nodes are available: 1 a.", None),
     "another text": ("no nodes available to schedule pods", None),
 }
@@ -203,7 +207,7 @@ def test_the_recorded_message_is_kept() -> None:
 
 
 def test_recorded_message_is_not_compared_after_what_if_changes() -> None:
-    fits = ReplayedResult(winners=("a",), has_what_if_changes=True)
+    fits = ReplayedResult(best_nodes=("a",), has_what_if_changes=True)
     alike = ReplayedResult.of(attempt(CPU), has_what_if_changes=True)
 
     agreement = compare_with_recorded(pod_with(unscheduled(CPU)), fits)

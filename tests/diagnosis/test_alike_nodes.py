@@ -52,8 +52,8 @@ def test_explanation_is_the_same_if_each_node_is_handled_on_its_own(objects: lis
 
     together = replay(snapshot).explain(asked)
     with (
-        patch.object(Cause, "pattern", lambda _: object()),
-        patch.object(InsufficientResource, "pattern", lambda _: object()),
+        patch.object(Cause, "grouping_key", lambda _: object()),
+        patch.object(InsufficientResource, "grouping_key", lambda _: object()),
     ):
         one_by_one = replay(snapshot).explain(asked)
 
@@ -64,7 +64,7 @@ def test_nodes_that_lack_different_amounts_are_one_group() -> None:
     nodes = [node("a"), node("small", "2"), node("b")]
     snapshot = cluster(nodes, pod("x", "2", on="a"), pod("y", "3", on="b"), pod("asked", "3"))
 
-    traces = replay(snapshot).evidence(snapshot.all(Pod)["default/asked"]).attempt.grouped
+    traces = replay(snapshot).evidence(snapshot.all(Pod)["default/asked"]).attempt.grouped_traces
 
-    assert [list(group.causes) for group in traces.alike] == [["a", "b"], ["small"]]
-    assert list(traces.causes) == ["a", "small", "b"]
+    assert [list(group.causes_by_node) for group in traces.alike] == [["a", "b"], ["small"]]
+    assert list(traces.causes_by_node) == ["a", "small", "b"]

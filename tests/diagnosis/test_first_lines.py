@@ -46,7 +46,7 @@ def test_closest_node_is_named_if_nodes_lack_different_things(tmp_path, cpu, sho
 def test_amounts_that_differ_print_differently(needed, found, shown):
     unit = Unit.of("memory", needed, [found])
 
-    assert (unit.number(needed, needed=True), unit.number(found)) == shown
+    assert (unit.format_number(needed, needed=True), unit.format_number(found)) == shown
 
 
 @pytest.mark.parametrize(("name", "is_down"), [("new_workload", True), ("never_fitted", False)])

@@ -146,7 +146,9 @@ def test_defaults_of_the_api_server_are_no_differences() -> None:
 def test_step_patches_no_other_rule_of_the_template_with_the_same_key() -> None:
     owner, waiting = workload(*(affinity("podAntiAffinity", app) for app in ("web", "db")))
 
-    step = DropPodAffinity(HOSTNAME, "app=db", anti=True).step(waiting, cluster(owner, waiting))
+    step = DropPodAffinity(HOSTNAME, "app=db", is_anti_affinity=True).step(
+        waiting, cluster(owner, waiting)
+    )
 
     assert (step.patch, step.command) == ((), "")
 
@@ -157,7 +159,7 @@ def test_selector_on_openshift_is_traced_to_the_cluster_default() -> None:
     assert "defaultNodeSelector" in answer.fixes.items[0].text
     step = answer.fixes.items[0].steps[0]
     assert step.command.startswith("kubectl annotate namespace default openshift.io/node-selector=")
-    assert step.confirm == "kubectl get schedulers.config.openshift.io cluster -o yaml"
+    assert step.confirm_command == "kubectl get schedulers.config.openshift.io cluster -o yaml"
 
 
 def test_annotation_of_the_namespace_turns_the_openshift_default_off() -> None:

@@ -75,7 +75,7 @@ def test_request_is_split_into_the_parts_that_sum_to_it(
 
 def test_spec_resources_do_not_count_without_their_gate() -> None:
     spec = {"containers": [asks("main", "1")], "resources": {"requests": {"cpu": "2"}}}
-    view = pod_view("p", spec=spec, accounting=Accounting(pod_level=False))
+    view = pod_view("p", spec=spec, accounting=Accounting(uses_pod_level_resources=False))
 
     assert resource_request(view, "cpu").is_single_container
 

@@ -215,7 +215,7 @@ def running_pods(manifest):
     return [
         operators.owned(
             pod(
-                f"{pod_set.prefix}-{number}",
+                f"{pod_set.name_prefix}-{number}",
                 "1",
                 on="a",
                 labels=dict(pod_set.template.metadata.labels),

@@ -109,7 +109,7 @@ def test_finding_without_one_field_at_fault_points_at_the_object():
 
     (finding,) = report(cluster(cordoned), manifests(web())).findings
 
-    assert (finding.field, finding.points_at) == (None, finding.place)
+    assert (finding.field, finding.reported_position) == (None, finding.place)
 
 
 NO_FIELD = {

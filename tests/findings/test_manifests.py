@@ -26,7 +26,10 @@ def read(tmp_path: Path, content: bytes, name: str = "m.yaml") -> Manifests:
 
 
 def places(found: Manifests) -> Places:
-    return {key: (source.line, source.column) for (_, key), source in found.objects.sources.items()}
+    return {
+        key: (source.line, source.column)
+        for (_, key), source in found.applied_objects.sources.items()
+    }
 
 
 def pod(name: str) -> str:
@@ -82,7 +85,7 @@ def test_lines_and_columns(name: str, ends: str, mark: bytes, tmp_path: Path) ->
 
 def test_an_anchored_object_shares_its_content(tmp_path: Path) -> None:
     _, text, _ = LINES["anchors"]
-    first, second = read(tmp_path, text.encode()).objects.all(Pod).values()
+    first, second = read(tmp_path, text.encode()).applied_objects.all(Pod).values()
 
     assert first.metadata.labels == second.metadata.labels == {"app": "x"}
 

@@ -81,7 +81,7 @@ def gets_a_node(case: Raw) -> bool:
     texts = [json.dumps(item).encode() for item in case["objects"]]
     cluster = ClusterView.of(snapshot_from_objects(texts, release), Accounting.of(release))
     pod = cluster.waiting[case["pod"]]
-    return bool(KubeScheduler(release).attempt(pod, cluster, dry_runs=False).winners)
+    return bool(KubeScheduler(release).attempt(pod, cluster, dry_runs=False).best_nodes)
 
 
 def replayed(ask: Asked, control_plane: ControlPlane, pod: str) -> tuple[str, str]:

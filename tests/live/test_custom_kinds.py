@@ -22,7 +22,7 @@ from tests.replay.simulate.clusters import node, pod
 from tests.replay.simulate.custom_workloads import advanced_set, clone_set, leader_worker_set
 
 DEFINITIONS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-CUSTOM: Final = [kind for kind in kinds.ALL if kind.custom and ".k8s.io" not in kind.groups[0]]
+CUSTOM: Final = [kind for kind in kinds.ALL if kind.is_custom and ".k8s.io" not in kind.groups[0]]
 READER: Final = "--as=system:serviceaccount:kschedx:kschedx"
 SURGE: Final = {"maxSurge": 1, "maxUnavailable": 0}
 STUCK: Final = {

@@ -21,7 +21,7 @@ from tests.live.namespaces import Asked
 from tests.live.rights import COLLECTIONS, RBAC, ROLE, ROOT
 
 NIGHTLY: Final = ROOT / "docs" / "nightly-snapshot.yaml"
-SERVED = [kind for kind in kinds.ALL if not (kind.custom or kind.only_names)]
+SERVED = [kind for kind in kinds.ALL if not (kind.is_custom or kind.only_names)]
 """This cluster has neither custom kinds nor the objects for which a ConfigMap is read."""
 
 

@@ -11,7 +11,7 @@ def test_rows_follow_the_order_of_their_labels_and_are_not_repeated():
 
 def test_cause_of_a_later_obstacle_stays_below_that_obstacle():
     then = Row(Label.THEN, "no node has room")
-    its_cause = Row(Label.CAUSE, "a larger request", sorts_as=Label.THEN)
+    its_cause = Row(Label.CAUSE, "a larger request", sort_label=Label.THEN)
     first_cause = Row(Label.CAUSE, "a mistyped account")
 
     assert in_label_order([then, its_cause, first_cause]) == (first_cause, then, its_cause)

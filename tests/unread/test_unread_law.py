@@ -9,7 +9,7 @@ from tests.questions import check_without_fixes
 from tests.unread.asking import commands_for, kind_of, verdict_of_file, verdict_of_server
 from tests.unread.changes import CHANGES, HARMLESS
 
-LISTED = {kind.name: kind for kind in kinds.ALL if kind.listed}
+LISTED = {kind.name: kind for kind in kinds.ALL if kind.is_read_from_cluster}
 NO_HARM = ("ok", "not-checked", "error")
 
 

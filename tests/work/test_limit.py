@@ -85,7 +85,7 @@ def test_each_question_has_a_limit_of_its_own(monkeypatch):
 
 @pytest.mark.parametrize("kind", SearchKind)
 def test_report_can_name_each_search_that_was_cut_short(kind):
-    note = Report(scheduler="kube-scheduler", cut_short=(kind,)).limit_note
+    note = Report(scheduler="kube-scheduler", cut_short=(kind,)).cut_short_clause
 
     assert note.startswith("the work limit stopped the ")
 

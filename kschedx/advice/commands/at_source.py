@@ -82,7 +82,7 @@ class StepAtSource(Record):
     """Whether an operator may keep the Pending pod with its old settings."""
 
     @property
-    def owner_rows(self) -> tuple[Row, ...]:
+    def in_git_rows(self) -> tuple[Row, ...]:
         """The "In git" rows, which say where to make the change."""
         return tuple(row for row in self.rows if row.label is Label.IN_GIT)
 
@@ -112,7 +112,7 @@ def direct_to_source(step: Step, scope: FixScope, earlier: Sequence[Edit] = ()) 
         return replace(advice, step=replace(advice.step, edit=edit), may_keep_pod=False)
 
     item = find_object(target, snapshot)
-    replicas = None if edit is None else edit.scales_to
+    replicas = None if edit is None else edit.new_replica_count
     if redirected := _redirect_to_autoscaler(step, replicas, item, scope):
         return redirected
     if item is not None and not step.patch and _is_in_no_manifest(step, target, scope):
@@ -159,7 +159,9 @@ def _advise_on_direct_change(
     is_refused = _is_refused_by_kueue(step, item, scope)
     if source is not None:
         step = replace(
-            step, deployed_by=source.name, command=NO_COMMAND if source.reverts else step.command
+            step,
+            deployed_by=source.name,
+            command=NO_COMMAND if source.may_revert_patches else step.command,
         )
     if is_refused:
         name = f"{target.kind} {target.name}"
@@ -280,7 +282,7 @@ def _redirect_to_autoscaler(
     grows = isinstance(item, Workload) and replicas > item.replicas
     name, rows, command = scaler_edit(scaler, replicas, snapshot, grows=grows)
     if not grows and 0 < replicas < scaler.maximum:
-        workload = f"{target.kind} {scope.name(f'{target.namespace}/{target.name}')}"
+        workload = f"{target.kind} {scope.short_name(f'{target.namespace}/{target.name}')}"
         rows = (*lower_maximum_rows(scaler, replicas, workload, item, snapshot), *rows)
     return StepAtSource(replace(step, scaled_by=name, command=command, patch=()), rows)
 
@@ -335,7 +337,7 @@ def _redirect_to_custom_resource(
 
     step = replace(step, owner=str(operated), command=command, resource_patch=patch)
     if joint_patch:
-        step = replace(step, joint_command=joint_patch.command)
+        step = replace(step, combined_command=joint_patch.command)
     if source:
         step = replace(step, deployed_by=source.name)
     advice = StepAtSource(step, tuple(rows), change.diff)
@@ -365,7 +367,7 @@ def _is_patch_enough(operated: OperatorResource, scope: FixScope) -> bool:
     """
     recreate_job = RecreateJob.of(scope.pod, scope.cluster.snapshot)
     old_job_stays = recreate_job and not recreate_job.step(scope.pod, scope.cluster).command
-    changes_several_sets = scope.changes_several_sets and operated.owner_kind.parts
+    changes_several_sets = scope.changes_several_sets and operated.owner_kind.part_paths
     return not (old_job_stays or scope.corrects_planned_change or changes_several_sets)
 
 
@@ -378,7 +380,7 @@ def _where_to_change_row(
     where = f"change custom resource {operated}, {fields}"
     if step.command and not command:  # explain why the step has lost its command
         text = f"{where}. Its operator may undo a change of the {step.target.kind} by kubectl"
-        return Row(Label.IN_GIT, text, without_patch=where)
+        return Row(Label.IN_GIT, text, text_without_patch=where)
     return Row(Label.IN_GIT, where)
 
 
@@ -386,7 +388,10 @@ def _caveat_rows(
     operated: OperatorResource, printed_patch: ResourcePatch | None, scope: FixScope
 ) -> Iterator[Row]:
     """Yield the reasons why a change of the custom resource may not work as described."""
-    if operated.owner_kind.resource and (operated.group, operated.kind) not in COMPARED_OPERATORS:
+    if (
+        operated.owner_kind.plural_and_version
+        and (operated.group, operated.kind) not in COMPARED_OPERATORS
+    ):
         yield Row(Label.UNSURE, NOT_COMPARED, is_detail=True)
     # A tuple is a JSON patch, which is used only if items of a list change.
     if scope.is_new_pod and printed_patch and isinstance(printed_patch.change, tuple):
@@ -436,12 +441,12 @@ def _resource_change(
     pod = scope.pod
     snapshot = scope.cluster.snapshot
     fields = ResourceFields.of(operated, pod, snapshot)
-    if scope.changes_several_sets and owner_kind.parts:
+    if scope.changes_several_sets and owner_kind.part_paths:
         # Without one particular set of pods, the field's name has a placeholder for the set.
         fields = replace(fields, pod_set=None)
 
     diff = None
-    settings = [REPLICAS] if edit is not None and edit.scales_to is not None else []
+    settings = [REPLICAS] if edit is not None and edit.new_replica_count is not None else []
     before: dict[str, Any] = {}
     after: dict[str, Any] = {}
     if isinstance(edit, PodEdit):
@@ -450,7 +455,7 @@ def _resource_change(
         are_pod_spec_fields = all(
             f".{NODE_AFFINITY}" in field or field.endswith(SELECTOR) for field in rule_fields
         )
-        if owner_kind.pod_spec and settings and are_pod_spec_fields:
+        if owner_kind.pod_spec_path and settings and are_pod_spec_fields:
             before = fields.without_copied_resources(before, snapshot)
             after = fields.without_copied_resources(after, snapshot)
             diff = diff_of(str(operated), before, after, fields.pod_spec_path)
@@ -467,7 +472,7 @@ def _resource_change(
         notes = []
     notes += (owner_kind.notes[setting] for setting in settings if setting in owner_kind.notes)
     rows = [Row(Label.IN_GIT, note) for note in notes]
-    if settings == [REPLICAS] and not owner_kind.scales_down:
+    if settings == [REPLICAS] and not owner_kind.can_scale_down:
         rows.append(Row(Label.HARM, "cannot be undone, as its operator refuses to scale down"))
     return _ResourceChange(settings, field_names, tuple(rows), diff)
 
@@ -500,8 +505,10 @@ def _effect_diff(step: Step, change: _ResourceChange, scope: FixScope) -> Diff |
         and (after := patched_document(as_document(item), step.patch))
     ):
         return diff_of(f"{_MUST_PRODUCE} {item.kind_name}", as_document(item), after)
-    if edit is not None and edit.scales_to is not None:
-        return Diff("its number of pods", "", (f"+ {change.fields or REPLICAS}: {edit.scales_to}",))
+    if edit is not None and edit.new_replica_count is not None:
+        return Diff(
+            "its number of pods", "", (f"+ {change.fields or REPLICAS}: {edit.new_replica_count}",)
+        )
     return None
 
 

@@ -53,7 +53,7 @@ def steps_for_edits(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tu
             until = f"until {edit.approver} has agreed"
             steps.insert(0, waiting_step(f"wait {until}", until))
         elif isinstance(edit, TaintOutOfService):
-            steps.insert(0, waiting_step(f"wait {edit.until}", edit.until))
+            steps.insert(0, waiting_step(f"wait {edit.until_clause}", edit.until_clause))
     return tuple(steps)
 
 

@@ -99,7 +99,7 @@ class NewPool(Record, dict=True):
     def of(cls, edit: AddNode, scope: FixScope, number: int = 1) -> Self | None:
         """Return the pool for the edit's nodes; None if no command is known to create it."""
         model = CloudPool.of(edit.copied_node, scope.cluster)
-        if model is None or not model.kind.create:
+        if model is None or not model.kind.create_command:
             return None
         pool = cls(edit, scope, model, edit.empty_node(scope.cluster).node, number)
         if number > 1 and pool._selected_name:
@@ -119,7 +119,7 @@ class NewPool(Record, dict=True):
     @property
     def _selected_name(self) -> str:
         name_labels = self._cloud_options.name_labels
-        names = (("name", value) for key, value in self.edit.labels if key in name_labels)
+        names = (("name", value) for key, value in self.edit.changed_labels if key in name_labels)
         return safe_names(names).get("name", "")
 
     @cached_property
@@ -127,7 +127,7 @@ class NewPool(Record, dict=True):
         """The labels that the nodes must have."""
         keys = {
             *required_label_keys(self.scope.pod, self.scope.cluster),
-            *dict(self.edit.labels),
+            *dict(self.edit.changed_labels),
         }
         return {key: self.node.labels[key] for key in sorted(keys & self.node.labels.keys())}
 
@@ -153,7 +153,9 @@ class NewPool(Record, dict=True):
         )
         # A pod may select a deprecated label, such as beta.kubernetes.io/os.
         marks.update(
-            _format_labels({key.removeprefix("beta."): value for key, value in self.edit.labels})
+            _format_labels(
+                {key.removeprefix("beta."): value for key, value in self.edit.changed_labels}
+            )
         )
         by_flag: dict[str, PoolOption] = {}
         for option in self._cloud_options.options:
@@ -246,13 +248,13 @@ class NewPool(Record, dict=True):
         }
         if kind is EKS and zone:
             values["subnet_id"] = _numbered("SUBNET_IN_ZONE", self.number)
-        template = " ".join((kind.create, *(option.arguments for option in self._options)))
+        template = " ".join((kind.create_command, *(option.arguments for option in self._options)))
         step = self.source_pool.add_commands_to(step, (template,), values)
         return replace(step, hints=(*self._hint_rows(), *step.hints))
 
     def _machine_values(self) -> Values:
         """Return the command's values for the machine type, its GPUs and its maximum of pods."""
-        changed_labels = dict(self.edit.labels)
+        changed_labels = dict(self.edit.changed_labels)
         larger_resources = dict(self.edit.larger_resources)
         # If the cloud has an option for the number of pods, more of them need no other machine.
         has_max_pods_option = any(PODS in option.applies_to for option in self._options)
@@ -362,15 +364,15 @@ def with_machine_set(
         "template": {"metadata": {"labels": labels}, "spec": machine},
     }
     patch = {"metadata": {"name": name, **_NOT_COPIED}, "spec": spec}
-    namespace = pool.names.get("namespace", "NAMESPACE")
-    original = pool.names.get("name", "NAME"), "-n", namespace
+    namespace = pool.placeholder_values.get("namespace", "NAMESPACE")
+    original = pool.placeholder_values.get("name", "NAME"), "-n", namespace
     command = copy_command((MACHINE_SET, *original), patch)
     if maximum:
         autoscaler = _machine_autoscaler(name, namespace, maximum)
         command = join_commands((command, create_command(autoscaler)))
     hints = (
         Row(Label.NOTE, pool.kind.note),
-        *lookup_rows(pool.kind.cloud, command.placeholders, pool.names),
+        *lookup_rows(pool.kind.cloud, command.placeholders, pool.placeholder_values),
     )
     return replace(step, command=command, hints=hints)
 
@@ -390,7 +392,7 @@ def _machine_spec_changes(edit: AddNode, scope: FixScope) -> dict[str, Any] | No
 
     Return None if they do not differ, or if a copy of the MachineSet cannot produce them.
     """
-    labels = dict(edit.labels)
+    labels = dict(edit.changed_labels)
     node = edit.empty_node(scope.cluster).node
     machine_type = labels.pop(INSTANCE_TYPE, "MACHINE_TYPE" if edit.larger_resources else "")
     # Another zone would need its subnet, and another platform its machine image.
@@ -407,7 +409,7 @@ def _machine_spec_changes(edit: AddNode, scope: FixScope) -> dict[str, Any] | No
             for key, value in labels.items()
         }
         spec["metadata"] = {"labels": node_labels}
-    if edit.untainted:
+    if edit.drops_taints:
         spec["taints"] = [as_document(taint) for taint in node.spec.taints]
     if machine_type and cloud is not None:
         spec["providerSpec"] = {"value": {MACHINE_TYPE_FIELDS[cloud.name]: machine_type}}

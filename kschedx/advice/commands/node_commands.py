@@ -5,7 +5,7 @@ pool, the command resizes the pool, raises its autoscaler's limits, or creates a
 a labelled line of the answer.
 
 `growth` has a pool's present limits, `minimum` and `maximum`, and the value that a limit needs for
-the new nodes, `limit`. `pool.kind` has the cloud's command templates. Of those, `sizes` prints the
+the new nodes, `size_as_limit`. `pool.kind` has the cloud's command templates. Of those, `show_sizes_command` prints the
 present size. It is empty unless a pool's nodes may be in several groups, each with its own size.
 """
 
@@ -62,13 +62,16 @@ def with_node_commands(
         edit = step.edit
         if isinstance(edit, AddNodeGroup):
             completed, new_rows = _with_new_pool_command(
-                step, edit.node, new_pools, scope, edit.after
+                step, edit.node, new_pools, scope, edit.nodes_after
             )
             steps.append(completed)
             rows += new_rows
         elif isinstance(edit, AddNode):
             # `edits` may have a newer version of the edit than the step has.
-            edit = next((other for other in node_edits if other.name == edit.name), edit)
+            edit = next(
+                (other for other in node_edits if other.first_node_name == edit.first_node_name),
+                edit,
+            )
             completed, new_rows = _with_add_command(step, edit, node_edits, new_pools, scope)
             label_steps = list(_label_steps(edit, scope)) if completed.command else []
             # Consecutive steps that add nodes share one wait, unless nodes are labelled between.
@@ -104,7 +107,7 @@ def _with_add_command(
     `node_edits` are all edits of the fix that add nodes, and `new_pools` those that need a pool.
     """
     profile = scope.cluster.nodes[edit.copied_node].labels.get(MINIKUBE_PROFILE, "")
-    copies = [other for other in node_edits if not (other.larger_resources or other.labels)]
+    copies = [other for other in node_edits if not (other.larger_resources or other.changed_labels)]
     count = sum(other.count for other in copies)
     are_few_plain_copies = edit in copies and count <= _MAX_LOCAL_NODES
     if are_few_plain_copies and (names := safe_names([("profile", profile)])):
@@ -144,17 +147,19 @@ def _with_resize_command(
         return step, [Row(Label.NOTE, note)] if raises_minimum else []
 
     rows = [*_zone_rows(pool_edits, growth, pool, scope)]
-    limits = {"minimum": growth.limit, "maximum": max(growth.limit, growth.maximum)}
+    limits = {"minimum": growth.size_as_limit, "maximum": max(growth.size_as_limit, growth.maximum)}
     if raises_minimum:
-        step = pool.add_commands_to(step, pool.kind.minimum, {**limits, "size": growth.size})
+        step = pool.add_commands_to(
+            step, pool.kind.set_minimum_commands, {**limits, "size": growth.size}
+        )
     elif growth.group:
         return pool.add_commands_to(
-            step, (pool.kind.maximum,), {**limits, "minimum": growth.minimum}
+            step, (pool.kind.set_maximum_command,), {**limits, "minimum": growth.minimum}
         ), rows
     elif (size := _new_size(pool, growth, count, scope)) is None:
         return _with_unknown_size(step, edit, count, pool, scope), rows
     else:
-        step = pool.add_commands_to(step, (pool.kind.resize,), {"size": size})
+        step = pool.add_commands_to(step, (pool.kind.resize_command,), {"size": size})
         if maximum_option := pool.kind.with_maximum.format(size=size):
             # The note is only for --details: if the option is needed, the cloud says so.
             note = f"if the group's maximum is lower, append {maximum_option}"
@@ -169,7 +174,7 @@ def _size_setting_key(edit: AddNode, scope: FixScope) -> object:
     """Return a key that is equal for edits whose nodes are added by changing the same size."""
     pool = scope.target_pools.all_pools.by_node[edit.copied_node]
     cloud_pool = CloudPool.of(edit.copied_node, scope.cluster) if pool.maximum is None else None
-    return cloud_pool if cloud_pool and cloud_pool.kind.sizes else pool.name
+    return cloud_pool if cloud_pool and cloud_pool.kind.show_sizes_command else pool.name
 
 
 def _new_size(pool: CloudPool, growth: PoolResize, count: int, scope: FixScope) -> int | None:
@@ -180,7 +185,7 @@ def _new_size(pool: CloudPool, growth: PoolResize, count: int, scope: FixScope) 
     """
     if not scope.cluster.snapshot.complete:
         return None
-    if not pool.kind.sizes:
+    if not pool.kind.show_sizes_command:
         return growth.size
     current_size = pool.count_nodes(scope.cluster)
     return None if current_size is None else current_size + count
@@ -192,8 +197,8 @@ def _with_unknown_size(
     """Give the step a command with a placeholder for the size, and say how to work that out."""
     confirm = _list_nodes_command(edit, scope)
     size = f"the node count plus {count}"
-    if pool.kind.sizes:
-        confirm = cloud_command(pool.kind.sizes, pool.names)
+    if pool.kind.show_sizes_command:
+        confirm = cloud_command(pool.kind.show_sizes_command, pool.placeholder_values)
         size = f"its size, plus {count}"
     elif pool.kind.cloud is GOOGLE:
         zone_count = len(scope.target_pools.all_pools.by_node[edit.copied_node].zones) or 1
@@ -205,8 +210,13 @@ def _with_unknown_size(
             size += ". GKE gives each zone that size"
     elif maximum_option := pool.kind.with_maximum.format(size=_NEW_SIZE):
         size += f". Above the maximum, append {maximum_option}"
-    step = pool.add_commands_to(step, (pool.kind.resize,), {"size": _NEW_SIZE})
-    return replace(step, confirm=confirm, look_for=f"{_NEW_SIZE}: {size}", looks_up=_NEW_SIZE)
+    step = pool.add_commands_to(step, (pool.kind.resize_command,), {"size": _NEW_SIZE})
+    return replace(
+        step,
+        confirm_command=confirm,
+        look_for=f"{_NEW_SIZE}: {size}",
+        looked_up_placeholder=_NEW_SIZE,
+    )
 
 
 def _zone_rows(
@@ -216,7 +226,9 @@ def _zone_rows(
     needed = sorted({edit.added_nodes(scope).zone for edit in edits} - {""})
     zones = sorted({*scope.target_pools.all_pools.by_node[edits[0].copied_node].zones, *needed})
     # A node group that is named after the needed zone is taken to be only in that zone.
-    is_named_after_zone = len(needed) == 1 and needed[0] in pool.names.get("name", growth.group)
+    is_named_after_zone = len(needed) == 1 and needed[0] in pool.placeholder_values.get(
+        "name", growth.group
+    )
     # GKE grows every zone of a pool, and so also the needed one.
     if needed and len(zones) > 1 and pool.kind.cloud is not GOOGLE and not is_named_after_zone:
         yield Row(
@@ -250,7 +262,7 @@ def _with_new_pool_command(
         return pool.add_command_to(step, maximum), rows
 
     selected_pool_labels = scope.pod.spec.node_selector.keys() & POOL_LABELS
-    selects_old_pool = selected_pool_labels - dict(edit.labels).keys()
+    selects_old_pool = selected_pool_labels - dict(edit.changed_labels).keys()
     step = with_machine_set(step, edit, scope, maximum, number) or step
     if selects_old_pool:
         return step, [Row(Label.NOTE, "the pod selects its pool by name, so change that too")]

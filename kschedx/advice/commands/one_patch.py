@@ -26,7 +26,7 @@ def with_joint_commands(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> 
         joint_command = NO_COMMAND
         if target is not None and len(steps_on_target) > 1:
             joint_command = _joint_command(steps_on_target, pod, snapshot)
-        yield replace(step, joint_command=joint_command)
+        yield replace(step, combined_command=joint_command)
 
 
 def _patched_object(step: Step) -> object:
@@ -46,7 +46,9 @@ def _joint_command(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> Comma
     """Return one command that makes all these steps, which have the same target."""
     last = steps[-1]
     if last.resource_patch is not None:
-        return last.joint_command  # `direct_to_source` has built it from all edits up to this one
+        return (
+            last.combined_command
+        )  # `direct_to_source` has built it from all edits up to this one
     assert last.target is not None
     patch = tuple(operation for step in steps for operation in step.patch)
     # The pod spec of a Pod or Job is immutable, so such an object is recreated with the patch.

@@ -93,7 +93,9 @@ class RecreateJob(Edit):
         if _bound_claim_names(claims):
             # A bound claim may hold data, and no printed command deletes data.
             check = checks.backups(pod.namespace)
-            return Step(self.code, self.message, confirm=check.command, look_for=check.look_for)
+            return Step(
+                self.code, self.message, confirm_command=check.command, look_for=check.look_for
+            )
         # The command needs the pod's UID to check that it still waits. A claim that was not read
         # may be bound.
         is_safe = pod.metadata.uid and all(claims.values())
@@ -103,7 +105,7 @@ class RecreateJob(Edit):
             kubectl("delete", *items, "-n", pod.namespace, "--wait=false"),
         )
         command = join_commands(commands) if is_safe else NO_COMMAND
-        return Step(self.code, self.message, command=command, checked_pod=pod.key)
+        return Step(self.code, self.message, command=command, required_pending_pod=pod.key)
 
     def _claims(self, pod: Pod, snapshot: Snapshot) -> dict[str, PersistentVolumeClaim | None]:
         """Return the claims to delete with the Job, by name. One that was not read is None."""

@@ -5,7 +5,7 @@ resource, because its operator would revert anything else. `ResourceFields` name
 and `resource_patch` builds the patch if that field is certain. A "setting" is a part of a pod spec,
 such as "resources" or "tolerations". A "set" (or "part") is a group of equal pods within one
 resource, such as a node set. Of an `owner_kind`, `parts` is empty if the kind has only one set, and
-`pod_spec` is the path of its embedded pod spec, or empty. A field is "stated" if the resource
+`pod_spec_path` is the path of its embedded pod spec, or empty. A field is "stated" if the resource
 sets it.
 """
 
@@ -90,8 +90,12 @@ class ResourceFields(Record):
     @property
     def pod_spec_path(self) -> str:
         """The path of the pod spec that the resource embeds, such as "spec.template.spec"."""
-        path = self.operated.owner_kind.pod_spec
-        return str(next(self.pod_set.place.fields(path))) if self.pod_set else f"spec.{path}"
+        path = self.operated.owner_kind.pod_spec_path
+        return (
+            str(next(self.pod_set.resource_part.fields_at(path)))
+            if self.pod_set
+            else f"spec.{path}"
+        )
 
     def without_copied_resources(self, spec: Spec, snapshot: Snapshot) -> dict[str, Any]:
         """Return a pod spec without the init containers whose resources the operator fills in.
@@ -126,7 +130,9 @@ class ResourceFields(Record):
             names = [self._field_name(path, details) for path, details in changes]
             if not (names and all(names)):
                 names = [self._general_field_name(setting)]
-                legend = f", {owner_kind.legend}" if owner_kind.legend else ""
+                legend = (
+                    f", {owner_kind.placeholder_legend}" if owner_kind.placeholder_legend else ""
+                )
             all_names += names
             if setting == RESOURCES:
                 # A detail is a path such as ("requests", "cpu").
@@ -139,7 +145,7 @@ class ResourceFields(Record):
     def _general_field_name(self, setting: str) -> str:
         """Return the usual field of a setting, which may have placeholders; empty if unknown."""
         owner_kind = self.operated.owner_kind
-        if not owner_kind.pod_spec or setting == REPLICAS:
+        if not owner_kind.pod_spec_path or setting == REPLICAS:
             return owner_kind.path_of(setting)
         setting_path = f"containers[].{setting}" if setting == RESOURCES else setting
         return f"{self.pod_spec_path}.{setting_path}"
@@ -156,7 +162,7 @@ class ResourceFields(Record):
             return ""
         if path == (REPLICAS,):
             # With only one set, `_general_field_name` gives the field that scales it.
-            return str(next(pods.fields(REPLICAS), "")) if owner_kind.parts else ""
+            return str(next(pods.fields_for(REPLICAS), "")) if owner_kind.part_paths else ""
         unstated_names: dict[str, None] = {}
         for detail in (*details, ()):
             for field in pods.fields_for_pod_path((*path, *detail)):
@@ -168,7 +174,7 @@ class ResourceFields(Record):
                 if field.is_stated:
                     return name
                 unstated_names[name] = None
-        if owner_kind.pod_spec:
+        if owner_kind.pod_spec_path:
             return ""  # `_general_field_name` then gives the field of the embedded pod spec
         # If the resource was not read, any of the fields may be the one in use.
         return next(iter(unstated_names), "") if self.is_read else " or ".join(unstated_names)
@@ -176,7 +182,7 @@ class ResourceFields(Record):
     def _formula_notes(self, resources: Sequence[str], fields: Sequence[str]) -> Iterator[str]:
         """Yield a note for each changed request that is not simply the value of its field."""
         rules = POD_RULES.get((self.operated.group, self.operated.kind), PodRules())
-        for formula in rules.formulas:
+        for formula in rules.formula_notes:
             is_changed = any(resource.startswith(formula.amount) for resource in resources)
             if is_changed and any(field.endswith(formula.fields) for field in fields):
                 yield formula.note
@@ -223,8 +229,8 @@ def _find_set_of_pod(pod: Pod, resource: CustomResource, whole_name: str) -> Pod
         """Return the signs that the pod is of this set, the strongest sign first."""
         spec = candidate.template.spec
         return (
-            candidate.prefix == pod.name.rpartition("-")[0],
-            candidate.place.name in pod.spec.node_selector.values(),  # an OSD on its node
+            candidate.name_prefix == pod.name.rpartition("-")[0],
+            candidate.resource_part.name in pod.spec.node_selector.values(),  # an OSD on its node
             candidate.replicas > 0,
             (spec.node_selector, spec.affinity) == (pod.spec.node_selector, pod.spec.affinity),
         )
@@ -234,7 +240,7 @@ def _find_set_of_pod(pod: Pod, resource: CustomResource, whole_name: str) -> Pod
         key=likeness,
     )
     best = [candidate for candidate in sets if likeness(candidate) == likeness(sets[-1])]
-    return best[0] if len({candidate.place.name for candidate in best}) == 1 else None
+    return best[0] if len({candidate.resource_part.name for candidate in best}) == 1 else None
 
 
 def _outline_of_resource(operated: OperatorResource, pod: Pod) -> CustomResource | None:
@@ -243,7 +249,7 @@ def _outline_of_resource(operated: OperatorResource, pod: Pod) -> CustomResource
     Return None if resources of this kind have just one set, or are not known.
     """
     kind_key = (operated.group, operated.kind)
-    parts = operated.owner_kind.parts
+    parts = operated.owner_kind.part_paths
     if kind_key not in TYPES or not parts:
         return None
     spec: dict[str, Any] = {}
@@ -275,7 +281,7 @@ def resource_patch(
     """
     whole = ResourcePart(resource)
     # Patches are printed only for operators whose real behaviour the tests compare with.
-    if not (resource.owner_kind.listed and whole.is_compared):
+    if not (resource.owner_kind.is_read_from_cluster and whole.is_model_verified):
         return None
     if resource.unreadable_paths() or any(overriding_fields(whole)):
         return None  # a field that kschedx cannot interpret may override the patched one
@@ -308,7 +314,7 @@ def _leads_through_list(document: Any, path: Sequence[str]) -> bool:
 def changed_settings(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
     """Yield the fields that differ between two pod specs, such as "affinity.nodeAffinity".
 
-    The names have the same form as the keys of `OwnerKind.fields`.
+    The names have the same form as the keys of `OwnerKind.setting_paths`.
     """
     for key in changed_keys(before, after):
         if key == "affinity":
@@ -336,19 +342,19 @@ class _Editor:
         self._zone_requirements = [
             requirement for _, requirement in zone_requirement(whole, self._rules)
         ]
-        self._raises_limits = whole.additions.raises_limits
+        self._raises_limits = whole.operator_additions.raises_limits
         self.document = {"spec": copy.deepcopy(resource.spec)}
         # The API server computes the priority from the class, so no manifest has that field.
         self._pod = pod.with_spec(priority=None)
 
-        main_names = self._rules.container, *whole.additions.jobs
+        main_names = self._rules.main_container_name, *whole.operator_additions.jobs
         container_names = (container.name for container in pod.spec.containers)
         self._main_name = next((name for name in container_names if name in main_names), "")
         if not self._main_name:
             raise _InexactError  # the pod is a helper, such as a connection pooler
 
         paths = owner_kind.read_paths
-        if owner_kind.parts:
+        if owner_kind.part_paths:
             # Put in the index of the pod's set: "nodeSets[NAME].count" becomes "nodeSets.0.count".
             list_field = owner_kind.placeholder.partition("[")[0]
             set_names = [entry.get("name") for entry in resource.value(list_field, ())]
@@ -362,8 +368,8 @@ class _Editor:
         self._paths = {setting: f"spec.{path}" for setting, path in paths.items()}
 
     def apply(self, edit: Edit) -> None:
-        if edit.scales_to is not None:
-            self._set(self._paths[REPLICAS], edit.scales_to)
+        if edit.new_replica_count is not None:
+            self._set(self._paths[REPLICAS], edit.new_replica_count)
             return
         if isinstance(edit, ManualStep) and edit.prefers_anti_affinity:
             self._prefer_anti_affinity()
@@ -392,11 +398,11 @@ class _Editor:
         if (
             generated is None
             or len(terms) != 1
-            or self._get(f"spec.{generated.type}") != "required"
+            or self._get(f"spec.{generated.type_path}") != "required"
             or self._get(f"{self._paths[ANTI_AFFINITY]}.{REQUIRED}")
         ):
             raise _InexactError
-        self._set(f"spec.{generated.type}", "preferred")
+        self._set(f"spec.{generated.type_path}", "preferred")
 
     def _get(self, path: str) -> Any:
         return value_at(self.document, path)
@@ -522,7 +528,7 @@ class _Editor:
         The container is added to that pod spec if it is not there.
         """
         list_path = f"{self._ensure_pod_spec_path()}.containers"
-        main = self._rules.container
+        main = self._rules.main_container_name
         containers = self._get(list_path) or []
         names = [container.get("name") for container in containers]
         if main not in names:

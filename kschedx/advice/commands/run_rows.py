@@ -5,7 +5,7 @@ commands, such as "until the new nodes are Ready", or what the user must do by h
 a read-only command that confirms the cause.
 
 A step's `scaled_by` names the autoscaler, and `deployed_by` the tool, through which its change has
-to go; both are usually empty. A `joint_command` makes several steps on one object at once.
+to go; both are usually empty. A `combined_command` makes several steps on one object at once.
 """
 
 from collections.abc import Iterator, Sequence
@@ -58,7 +58,7 @@ def is_one_line(rows: Sequence[Row]) -> bool:
 
 def check_rows(steps: Sequence[Step]) -> Iterator[Row]:
     """Yield each read-only command, and what to look for in its output."""
-    for command, look_for in dict.fromkeys((step.confirm, step.look_for) for step in steps):
+    for command, look_for in dict.fromkeys((step.confirm_command, step.look_for) for step in steps):
         yield from Check(command, look_for).rows
 
 
@@ -117,10 +117,10 @@ def _is_done_by_hand(step: Step) -> bool:
 
 def _commands_of(step: Step, later: Sequence[Step]) -> tuple[CommandLine, CommandLine]:
     """Return a step's prerequisite and command. A joint command comes with its last step."""
-    if not (step.command and step.joint_command):
+    if not (step.command and step.combined_command):
         return step.prerequisite, step.command
-    is_last = all(other.joint_command != step.joint_command for other in later)
-    return step.prerequisite, step.joint_command if is_last else NO_COMMAND
+    is_last = all(other.combined_command != step.combined_command for other in later)
+    return step.prerequisite, step.combined_command if is_last else NO_COMMAND
 
 
 def _wait_text(step: Step, steps: Sequence[Step], index: int) -> str:

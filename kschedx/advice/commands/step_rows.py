@@ -129,7 +129,7 @@ def _job_harm(step: Step, target: ObjectIdentity, name: str) -> str:
 def _describe_target(target: ObjectIdentity, scope: FixScope) -> str:
     """Return words such as "Job train", with the namespace only if it is not the answer's."""
     key = f"{target.namespace}/{target.name}".removeprefix("/")
-    return f"{target.kind} {scope.name(key)}"
+    return f"{target.kind} {scope.short_name(key)}"
 
 
 def diffs_by_owner(
@@ -143,7 +143,7 @@ def diffs_by_owner(
     by_owner: dict[tuple[Row, ...], list[Diff]] = {(): []}
     for at_source in steps_at_source:
         step = at_source.step
-        diffs = by_owner.setdefault(at_source.owner_rows, [])
+        diffs = by_owner.setdefault(at_source.in_git_rows, [])
         diff = at_source.diff if step.owner else _diff_of_patches(step.target, steps, scope)
         diff = diff or _scaling_diff(step, scope) or _operator_field_diff(step, scope)
         if diff is not None and diff not in diffs:
@@ -170,7 +170,7 @@ def _diff_of_patches(
             before = {field: before}
     if item is not None and patched_document(before, patch) is None:
         # The patch needs a field that kschedx does not read, so take the object as it was given.
-        before = snapshot.original(item) or _with_parents(before, patch)
+        before = snapshot.original_document(item) or _with_parents(before, patch)
     after = patched_document(before, patch)
     return None if after in (None, before) else _diff_of_target(target, before, after, scope)
 
@@ -186,7 +186,7 @@ def _scaling_diff(step: Step, scope: FixScope) -> Diff | None:
     Such a step has no command because the tool that deploys the workload would revert it.
     """
     target = step.target
-    replicas = step.edit.scales_to if step.edit else None
+    replicas = step.edit.new_replica_count if step.edit else None
     if target is None or replicas is None or step.command or step.owner or step.scaled_by:
         return None
     item = find_object(target, scope.cluster.snapshot)

@@ -62,14 +62,14 @@ def with_stop_command(step: ManualStep, pods: Sequence[Pod], snapshot: Snapshot)
         keys = tuple(pod.key for pod in pods)
         harm = Row(Label.HARM, "nothing recreates a pod without a controller")
         step = replace(step, notes=(*step.notes, harm), deleted_pods=keys)
-        return step.after(
+        return step.with_command_after(
             f"until the owner of {join_few_names(keys)} has agreed", delete_command(keys)
         )
     workload, *other_workloads = (template_owner(pod, snapshot) for pod in pods)
     if workload is None or any(other != workload for other in other_workloads):
         return step
     name = object_name(workload)
-    step = replace(step, until=f"until the owner of {name} has agreed to stop all its pods")
+    step = replace(step, until_clause=f"until the owner of {name} has agreed to stop all its pods")
     if isinstance(workload, Job) and not _is_managed(workload):
         command = patch_command(
             "Job", workload.namespace, workload.name, {"spec": {"suspend": True}}
@@ -86,7 +86,7 @@ def with_delete_command(step: ManualStep, item: Object | None, snapshot: Snapsho
     target = ObjectIdentity.of(item)
     name = object_name(item)
     command = kubectl("delete", target.kind.lower(), item.name, "-n", item.namespace)
-    step = replace(step, until=f"until you are sure that nothing needs {name}")
+    step = replace(step, until_clause=f"until you are sure that nothing needs {name}")
     return _with_command_or_diff(
         step, item, command, Diff(name, "", ("- (the whole manifest)",)), snapshot
     )
@@ -121,7 +121,7 @@ def with_looser_budget(
         [] if old is None else [Row(Label.NOTE, f"after the drain, set {field} back to {old}")]
     )
     until = f"until the owner of {name} has agreed"
-    step = replace(step, notes=(*step.notes, *undo_notes), until=until)
+    step = replace(step, notes=(*step.notes, *undo_notes), until_clause=until)
     return _with_command_or_diff(step, budget, command, diff, snapshot)
 
 
@@ -140,4 +140,6 @@ def _with_command_or_diff(
     if (source := managed_by(item, snapshot)) is None:
         return replace(step, command=command)
     notes = *step.notes, source_row(source)
-    return replace(step, notes=notes, diff=diff, command=NO_COMMAND if source.reverts else command)
+    return replace(
+        step, notes=notes, diff=diff, command=NO_COMMAND if source.may_revert_patches else command
+    )

@@ -31,7 +31,7 @@ class AcceptNewPool(PodEdit):
         return f"accept the nodes with {self.key}={self.name}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"let {scope.workload} also select the nodes with {self.key}={self.name}"
+        return f"let {scope.workload_text} also select the nodes with {self.key}={self.name}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         selector = dict(pod.spec.node_selector)

@@ -102,9 +102,9 @@ class AddNode(Edit):
     cpu_milli: int
     """The allocatable cpu of the copied node. `memory_bytes` is its allocatable memory."""
     memory_bytes: int
-    labels: tuple[tuple[str, str], ...] = ()
+    changed_labels: tuple[tuple[str, str], ...] = ()
     """The labels in which the new node differs from the node that it copies."""
-    untainted: bool = False
+    drops_taints: bool = False
     """Whether the new node lacks the taints of the node that it copies."""
     larger_resources: tuple[tuple[str, int], ...] = ()
     """The resources that must be larger on the new node than on the node that it copies.
@@ -118,7 +118,7 @@ class AddNode(Edit):
     """How many of the `count` nodes each zone gets, if the cloud grows all zones of the pool."""
     count_at_once: int = 0
     """How many nodes it takes if they join all at once, if that is more than `count`; else 0."""
-    in_zone: bool = False
+    is_zone_required: bool = False
     """Whether a pod that the nodes are for needs their zone, such as for its volume."""
     needs_higher_minimum: bool = False
     """Whether the pool's minimum must rise, as Cluster Autoscaler adds no node for these pods."""
@@ -132,7 +132,7 @@ class AddNode(Edit):
         return RemedyKind.NEW_POOL if self.needs_new_pool else super().remedy
 
     @property
-    def size(self) -> float:
+    def change_size(self) -> float:
         return self.count
 
     @classmethod
@@ -182,7 +182,7 @@ class AddNode(Edit):
         """Return each new node's zone from `zone_counts`. The zones take turns."""
         turns = [(turn, zone) for zone, count in self.zone_counts for turn in range(count)]
         turns.sort(key=itemgetter(0))
-        return dict(zip(self.names, (zone for _, zone in turns), strict=False))
+        return dict(zip(self.node_names, (zone for _, zone in turns), strict=False))
 
     def provider_taints(self, like: Node) -> tuple[Taint, ...]:
         """Return the taints that the cloud provider adds to a node with the new node's labels."""
@@ -190,44 +190,49 @@ class AddNode(Edit):
         return tuple(
             taint
             for taint, provider in PROVIDER_TAINTS
-            if (taint.key, taint.value) in self.labels and provider in ("", *like.labels)
+            if (taint.key, taint.value) in self.changed_labels and provider in ("", *like.labels)
         )
 
     def zone_in(self, cluster: ClusterView) -> str:
         """Return the zone of the new nodes; empty if the copied node has none."""
-        return dict(self.labels).get(ZONE) or cluster.nodes[self.copied_node].labels.get(ZONE, "")
+        return dict(self.changed_labels).get(ZONE) or cluster.nodes[self.copied_node].labels.get(
+            ZONE, ""
+        )
 
     def for_zone(self, zone: str) -> Self:
         """Return this edit with the new nodes in another zone."""
-        labels = {**dict(self.labels), ZONE: zone}
-        return replace(self, labels=tuple(sorted(labels.items())), in_zone=True)
+        labels = {**dict(self.changed_labels), ZONE: zone}
+        return replace(self, changed_labels=tuple(sorted(labels.items())), is_zone_required=True)
 
     @property
-    def name(self) -> str:
+    def first_node_name(self) -> str:
         """The name of the first new node."""
         return "-".join(
-            filter(None, (_NEW_NODE_PREFIX, self.copied_node, dict(self.labels).get(ZONE)))
+            filter(None, (_NEW_NODE_PREFIX, self.copied_node, dict(self.changed_labels).get(ZONE)))
         )
 
     @property
-    def names(self) -> list[str]:
+    def node_names(self) -> list[str]:
         """The names of all new nodes. From the second on, they end in their number."""
         if self.count < 1:
             return []
-        return [self.name, *(f"{self.name}-{number}" for number in range(2, self.count + 1))]
+        return [
+            self.first_node_name,
+            *(f"{self.first_node_name}-{number}" for number in range(2, self.count + 1)),
+        ]
 
     @property
     def difference_count(self) -> int:
         """The number of ways in which the new node differs from the node that it copies."""
-        return len(self.larger_resources) + len(self.labels) + self.untainted
+        return len(self.larger_resources) + len(self.changed_labels) + self.drops_taints
 
     @property
     def needs_new_pool(self) -> bool:
         """Whether the nodes differ from the copied one in what all nodes of a pool share."""
         pool_wide_labels = (*OS_LABELS, *POOL_LABELS, *MACHINE_LABELS)
-        differs = self.larger_resources or self.as_worker or self.untainted
+        differs = self.larger_resources or self.as_worker or self.drops_taints
         return bool(differs) or any(
-            key in pool_wide_labels or POOL_KEY.search(key) for key, _ in self.labels
+            key in pool_wide_labels or POOL_KEY.search(key) for key, _ in self.changed_labels
         )
 
     @property
@@ -235,7 +240,7 @@ class AddNode(Edit):
         size = (
             f" ({show_amount(CPU, self.cpu_milli)} cpu, {show_amount(MEMORY, self.memory_bytes)})"
         )
-        differences = [f"with {key}={value}" for key, value in self.labels]
+        differences = [f"with {key}={value}" for key, value in self.changed_labels]
         if self.larger_resources:
             minima = (
                 f"at least {format_exact(name, amount)} {name}"
@@ -244,7 +249,7 @@ class AddNode(Edit):
             differences.append(f"with {' and '.join(minima)}")
         if self.as_worker:
             differences.append("as a worker")
-        if self.untainted or self.is_copied_node_leaving:
+        if self.drops_taints or self.is_copied_node_leaving:
             differences.append("without its taints")
         but_clause = f", but {' and '.join(differences)}" if differences else ""
         nodes = inflect(self.count, "one node", f"{self.count} nodes")
@@ -254,8 +259,8 @@ class AddNode(Edit):
     def added_nodes(self, scope: FixScope) -> AddedNodes:
         """Return the count, pool, zone and machine type of the new nodes."""
         like = scope.cluster.nodes[self.copied_node]
-        zone = dict(self.labels).get(ZONE, "")
-        if not zone and (self.in_zone or needs_zone(scope.pod, scope.cluster)):
+        zone = dict(self.changed_labels).get(ZONE, "")
+        if not zone and (self.is_zone_required or needs_zone(scope.pod, scope.cluster)):
             zone = like.labels.get(ZONE, "")
         if self.needs_new_pool:
             return AddedNodes(self.count, "", zone, "")
@@ -296,7 +301,8 @@ class AddNode(Edit):
         edits = self, *others
         # With the zone blanked out, the labels of nodes of one kind are equal.
         kinds = {
-            (e.larger_resources, e.as_worker, e.untainted, e.for_zone("").labels) for e in edits
+            (e.larger_resources, e.as_worker, e.drops_taints, e.for_zone("").changed_labels)
+            for e in edits
         }
         if len(kinds) > 1:
             return ""
@@ -340,20 +346,20 @@ class AddNode(Edit):
 
     def _describe_higher_limits(self, growth: PoolResize, pool: str, count: int) -> str:
         """Return the words for raising an autoscaled pool's limits, to get `count` more nodes."""
-        # `limit` is the value that the new nodes need; `minimum` and `maximum` are those of now.
+        # `size_as_limit` is the value that the new nodes need; `minimum` and `maximum` are those of now.
         per_zone = " per zone" if growth.zones > 1 and not growth.has_total_limits else ""
-        to_limit = f"to {growth.limit}{per_zone}, for {format_count(count, 'more node')}"
+        to_limit = f"to {growth.size_as_limit}{per_zone}, for {format_count(count, 'more node')}"
         name = f"node group {growth.group}" if growth.is_one_of_several_groups else f"pool {pool}"
-        if growth.limit > growth.maximum and not self.needs_higher_minimum:
+        if growth.size_as_limit > growth.maximum and not self.needs_higher_minimum:
             return f"raise the maximum of {name} from {growth.maximum} {to_limit}"
         name = f"{name} (now {format_count(growth.current_nodes, 'node')})"
-        if growth.limit > growth.maximum:
+        if growth.size_as_limit > growth.maximum:
             return f"raise the minimum and the maximum of {name} {to_limit}"
         return f"raise the minimum of {name} from {growth.minimum} {to_limit}"
 
     def extra_labels(self, scope: FixScope) -> dict[str, str]:
         """Return the labels that the nodes need, and that their pool does not give."""
-        labels = {key: value for key, value in self.labels if key != ZONE}
+        labels = {key: value for key, value in self.changed_labels if key != ZONE}
         target_pools = scope.target_pools
         if labels or not target_pools.prefers_pool_names:
             return labels
@@ -361,14 +367,14 @@ class AddNode(Edit):
         copied = scope.cluster.nodes[self.copied_node].labels
         pool = target_pools.all_pools.by_node[self.copied_node]
         pool_nodes = [scope.cluster.nodes[name] for name in pool.nodes]
-        for key in sorted(target_pools.selectors.keys() & (copied.keys() - {ZONE})):
+        for key in sorted(target_pools.required_labels.keys() & (copied.keys() - {ZONE})):
             if any(node.labels.get(key) != copied[key] for node in pool_nodes):
                 labels[key] = copied[key]
         return labels
 
     def _label_clause(self, scope: FixScope) -> str:
         """Return a clause such as ", with the label a=b"; empty if no extra label is needed."""
-        opening = ", but with " if dict(self.labels).keys() - {ZONE} else ", with "
+        opening = ", but with " if dict(self.changed_labels).keys() - {ZONE} else ", with "
         labels = sorted(self.extra_labels(scope).items())
         phrases = [f"the label {key}={value}" for key, value in labels]
         return f"{opening}{join_all(phrases)}" if phrases else ""
@@ -379,19 +385,19 @@ class AddNode(Edit):
         `zone_clause` is a phrase such as " in zone a", or empty.
         """
         like = scope.cluster.nodes[self.copied_node]
-        labels = dict(self.labels)
+        labels = dict(self.changed_labels)
         labels.pop(ZONE, None)
         pool_phrase, needs = pop_machine_labels(labels)
         is_resized = any(name in (CPU, MEMORY) for name, _ in self.larger_resources)
         sizes = dict(self.larger_resources)
         # Only "like n1" implies all else that the copied node has. Other sentences must spell out
         # what the pod relies on.
-        if self.untainted:
+        if self.drops_taints:
             labels = self._required_labels(scope) | labels
-        if pool_phrase or is_resized or self.as_worker or self.untainted:
+        if pool_phrase or is_resized or self.as_worker or self.drops_taints:
             sizes = self._extended_requests(scope, like) | sizes
             needs += self._describe_claimed_devices(scope)
-        if pool_phrase or self.untainted:
+        if pool_phrase or self.drops_taints:
             sizes = self._large_requests(scope, like) | sizes
         if sizes:
             needs.append(describe_least_size(sizes))
@@ -404,7 +410,7 @@ class AddNode(Edit):
         nodes = inflect(self.count, f"a {noun}", f"{self.count} {noun}s")
         if pool_phrase:
             return f"add a {pool_phrase}{pool_size}{zone_clause}{with_needs}"
-        if is_resized and not self.untainted:
+        if is_resized and not self.drops_taints:
             pools = scope.target_pools
             old_pool = pools.describe_nodes(pools.all_pools.by_node[self.copied_node].nodes)
             smaller = f"those of {old_pool}" if old_pool else self.copied_node
@@ -412,7 +418,7 @@ class AddNode(Edit):
         if self.as_worker:
             size = "" if self.larger_resources else f" ({machine_size(like.node)})"
             return f"add {nodes}{size}{zone_clause}{comma_with_needs}"
-        if self.untainted:
+        if self.drops_taints:
             return f"add a node pool{pool_size} without taints{zone_clause}{comma_with_needs}"
         model = (
             self.copied_node
@@ -424,7 +430,7 @@ class AddNode(Edit):
     def _required_labels(self, scope: FixScope) -> dict[str, str]:
         """Return the copied labels that the pod's rules name, except those that any node has."""
         copied = self._new_labels(scope.cluster.nodes[self.copied_node].node)
-        unchanged_keys = copied.keys() - dict(self.labels).keys()
+        unchanged_keys = copied.keys() - dict(self.changed_labels).keys()
         labels = {}
         for key in required_label_keys(scope.pod, scope.cluster):
             if key not in unchanged_keys or topology_word(key) in ("node", "zone"):
@@ -440,7 +446,7 @@ class AddNode(Edit):
         """
         requests = scope.cluster.view(scope.pod).requests
         new_node = self.empty_node(scope.cluster)
-        selected = [scope.cluster.nodes[name] for name in scope.target_pools.open_nodes]
+        selected = [scope.cluster.nodes[name] for name in scope.target_pools.allowed_nodes]
         large = {}
         for resource in (CPU, MEMORY):
             if resource not in requests:
@@ -485,25 +491,27 @@ class AddNode(Edit):
         elif added.zone and len(self.zone_counts) > 1 and had_node_in_zone_of_volume(self, scope):
             note = f"the pod's volume is in zone {added.zone}, but the command grows all zones"
             yield Row(Label.NOTE, note)
-        if self.larger_resources and (instance_type := dict(self.labels).get(INSTANCE_TYPE)):
+        if self.larger_resources and (
+            instance_type := dict(self.changed_labels).get(INSTANCE_TYPE)
+        ):
             yield Row(Label.UNSURE, f"a node of type {instance_type} may have less than that")
         if self.count_at_once:
             yield Row(Label.NOTE, f"it takes {self.count_at_once} nodes if they join all at once")
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return self.add_named_nodes(self.names, cluster)
+        return self.add_named_nodes(self.node_names, cluster)
 
     def add_named_nodes(self, names: Iterable[str], cluster: ClusterView) -> ClusterView:
         """Return the cluster with a new node for each name."""
-        return cluster.with_objects(_within_quotas(self.objects(names, cluster), cluster))
+        return cluster.with_objects(_within_quotas(self.new_node_objects(names, cluster), cluster))
 
     def empty_node(self, cluster: ClusterView) -> NodeView:
         """Return a new node with only its DaemonSet and static pods. `cluster` is not changed."""
-        node, *others = self.objects([self.name], cluster)
+        node, *others = self.new_node_objects([self.first_node_name], cluster)
         assert isinstance(node, Node)
         return NodeView(node, tuple(cluster.view(pod) for pod in others if isinstance(pod, Pod)))
 
-    def objects(self, names: Iterable[str], cluster: ClusterView) -> Iterator[Object]:
+    def new_node_objects(self, names: Iterable[str], cluster: ClusterView) -> Iterator[Object]:
         """Yield a new node for each name, with its first pods and what its drivers publish."""
         like = cluster.nodes[self.copied_node]
         per_node = per_node_labels(like.node, cluster.snapshot)
@@ -514,7 +522,7 @@ class AddNode(Edit):
         for name in names:
             in_zone = self.for_zone(zone_by_name[name]) if name in zone_by_name else self
             node = clone_node(like.node, name, per_node)
-            taints = () if self.untainted else node.spec.taints
+            taints = () if self.drops_taints else node.spec.taints
             node = replace(
                 node,
                 metadata=replace(node.metadata, labels=in_zone._new_labels(node)),
@@ -530,10 +538,10 @@ class AddNode(Edit):
     def _new_labels(self, copy: Node) -> dict[str, str]:
         """Return the labels of a new node, from those of a plain copy."""
         dropped = set(CONTROL_PLANE if self.as_worker else ())
-        if self.untainted:  # a pool's taints are on all of its nodes, so this is another pool
+        if self.drops_taints:  # a pool's taints are on all of its nodes, so this is another pool
             dropped |= {*GROUP_LABELS, *(taint.key for taint in copy.spec.taints)}
         labels = {key: value for key, value in copy.labels.items() if key not in dropped}
-        for key, value in self.labels:
+        for key, value in self.changed_labels:
             if is_zone_label(key) and key in labels:  # storage drivers repeat the zone
                 old_zone = labels[key]
                 zone_keys = [k for k, v in labels.items() if is_zone_label(k) and v == old_zone]
@@ -583,8 +591,8 @@ def had_node_in_zone_of_volume(edit: AddNode, scope: FixScope) -> bool:
     """
     pools = scope.target_pools
     pool = pools.all_pools.by_node[edit.copied_node]
-    selected_pools = pools.all_pools.containing(pools.access.selected)
-    selects_pool = bool(pools.selectors) and selected_pools == [pool]
+    selected_pools = pools.all_pools.containing(pools.node_access.selected)
+    selects_pool = bool(pools.required_labels) and selected_pools == [pool]
     volumes = [volume for _, volume in bound_volumes(scope.pod, scope.cluster.snapshot)]
     labels = edit.empty_node(scope.cluster).labels
     affinities = filter(None, map(volume_node_affinity, volumes))

@@ -28,7 +28,7 @@ class PreferAntiAffinity(AffinityEdit):
     topology_key: str
 
     @classmethod
-    def for_all(cls, template: PodTemplate) -> tuple[Self, ...]:
+    def for_each_topology_key(cls, template: PodTemplate) -> tuple[Self, ...]:
         """Return one edit for each topology key by which the template's own pods are kept apart."""
         anti_affinity = template.spec.affinity and template.spec.affinity.pod_anti_affinity
         if not anti_affinity:
@@ -49,7 +49,7 @@ class PreferAntiAffinity(AffinityEdit):
         return f"make the anti-affinity by {self.topology_key} preferred instead of required"
 
     def describe(self, scope: FixScope) -> str:
-        return f"make the anti-affinity of {scope.workload} preferred"
+        return f"make the anti-affinity of {scope.workload_text} preferred"
 
     @property
     def drawback(self) -> str:

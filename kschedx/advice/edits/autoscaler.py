@@ -176,14 +176,17 @@ Statuses = Iterable[NodeGroupStatus]
 
 
 class NodeGroupEdit(AutoscalerEdit):
-    """Base class of the edits that let a node group grow from `before` to `after` nodes."""
+    """Base class of the edits that let a node group grow from `before` to `nodes_after` nodes."""
 
     group: str
-    before: int
-    after: int
+    nodes_before: int
+    nodes_after: int
 
     def milder_versions(self) -> list[Self]:
-        return [replace(self, after=size) for size in range(self.before + 1, self.after)]
+        return [
+            replace(self, nodes_after=size)
+            for size in range(self.nodes_before + 1, self.nodes_after)
+        ]
 
 
 class RaiseGroupMaximum(NodeGroupEdit):
@@ -203,7 +206,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
     @property
     def _new_maximum_in_words(self) -> str:
         per_zone = " per zone" if len(self.parts) > 1 and not self.is_total else ""
-        return f"{format_count(self.after, 'node')}{per_zone}"
+        return f"{format_count(self.nodes_after, 'node')}{per_zone}"
 
     @property
     def change(self) -> str:
@@ -216,7 +219,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
     def describe(self, scope: FixScope) -> str:
         noun = "pool" if self.is_pool else "node group"
         maximum = self._new_maximum_in_words
-        return f"raise the maximum of {noun} {self.group} from {self.before} to {maximum}"
+        return f"raise the maximum of {noun} {self.group} from {self.nodes_before} to {maximum}"
 
     def _cloud_pool(self, cluster: ClusterView) -> CloudPool | None:
         """Return the pool as its cloud's command line knows it; None if no command will do."""
@@ -233,23 +236,23 @@ class RaiseGroupMaximum(NodeGroupEdit):
         # If all zones have the same size, the status does not show whether GKE's limit is for
         # each zone or for all of them together.
         if pool and pool.kind is GKE and len(sizes) == 1:
-            total = f"--total-max-nodes {self.after * len(self.parts)}"
+            total = f"--total-max-nodes {self.nodes_after * len(self.parts)}"
             yield Row(Label.NOTE, f"if the pool has a total limit, set {total} instead")
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         step = Step(self.code, self.message)
         if (pool := self._cloud_pool(cluster)) is None:
             # There is no command, so say how to check that a change by hand has worked.
-            look_for = f"maxSize {self.after} for {self.parts[0].name}"
-            return replace(step, confirm=status_command(cluster), look_for=look_for)
-        limits = {"minimum": self.parts[0].health.min_size, "maximum": self.after}
-        return pool.add_commands_to(step, (pool.kind.maximum,), limits)
+            look_for = f"maxSize {self.nodes_after} for {self.parts[0].name}"
+            return replace(step, confirm_command=status_command(cluster), look_for=look_for)
+        limits = {"minimum": self.parts[0].health.min_size, "maximum": self.nodes_after}
+        return pool.add_commands_to(step, (pool.kind.set_maximum_command,), limits)
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         def with_higher_maximum(group: NodeGroupStatus) -> NodeGroupStatus:
             if group not in self.parts:
                 return group
-            maximum = group.health.max_size + self.after - self.before
+            maximum = group.health.max_size + self.nodes_after - self.nodes_before
             return replace(group, health=replace(group.health, max_size=maximum))
 
         return _with_statuses(cluster, lambda groups: map(with_higher_maximum, groups))
@@ -266,12 +269,12 @@ class AddNodeGroup(NodeGroupEdit):
     @property
     def change(self) -> str:
         # The zone is the only label in which the node of a new group differs from its model.
-        needs = [f"in zone {zone}" for _, zone in self.node.labels]
+        needs = [f"in zone {zone}" for _, zone in self.node.changed_labels]
         if sizes := [
             f"{format_exact(name, amount)} {name}" for name, amount in self.node.larger_resources
         ]:
             needs.append(f"of nodes with at least {join_all(sizes)} allocatable")
-        maximum = f"a maximum of {format_count(self.after, 'node')}"
+        maximum = f"a maximum of {format_count(self.nodes_after, 'node')}"
         return f"give pool {self.group} another node group, {', '.join(needs)}, with {maximum}"
 
     @property
@@ -279,13 +282,15 @@ class AddNodeGroup(NodeGroupEdit):
         return self.change
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        look_for = f"another node group, with maxSize {self.after}"
-        return Step(self.code, self.message, confirm=status_command(cluster), look_for=look_for)
+        look_for = f"another node group, with maxSize {self.nodes_after}"
+        return Step(
+            self.code, self.message, confirm_command=status_command(cluster), look_for=look_for
+        )
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         # The hyphens are replaced, so that no existing pool's name is found in the group's name.
-        name = PROPOSED_GROUP_PREFIX + self.node.name.replace("-", ":")
-        status = NodeGroupStatus(name, GroupHealth("Healthy", max_size=self.after))
+        name = PROPOSED_GROUP_PREFIX + self.node.first_node_name.replace("-", ":")
+        status = NodeGroupStatus(name, GroupHealth("Healthy", max_size=self.nodes_after))
         node = self.node.empty_node(cluster).node
         # The template of a new group has the name of the node that it is modelled on.
         node = replace(node, metadata=replace(node.metadata, name=self.node.copied_node))

@@ -75,8 +75,8 @@ class SetScalerLimits(Edit):
         hpa = cluster.snapshot.all(HorizontalPodAutoscaler)[self.scaler]
         scaler_kind, name = scaler_behind(hpa)
         limits = (
-            (scaler_kind.minimum, hpa.minimum, self.minimum),
-            (scaler_kind.maximum, hpa.maximum, self.maximum),
+            (scaler_kind.min_replicas_path, hpa.minimum, self.minimum),
+            (scaler_kind.max_replicas_path, hpa.maximum, self.maximum),
         )
         fields = {path: new for path, old, new in limits if old != new}
         return ObjectIdentity(scaler_kind.kind, hpa.namespace, name), fields
@@ -128,7 +128,7 @@ class KeepReplicas(Edit):
             note = "without the command, the apply resets the replicas to 1"
         elif owners.server_side:
             note = hand_over
-        elif owners.deploy_tool.keeps_releases:
+        elif owners.deploy_tool.remembers_releases:
             note = "the first upgrade without the field resets the replicas to 1"
         else:
             note = f"if it was applied server-side, {hand_over}"
@@ -147,11 +147,11 @@ class KeepReplicas(Edit):
 
     def _has_last_applied(self, owners: FieldOwners, cluster: ClusterView) -> bool:
         """Return whether the workload may have a last applied manifest that the next apply uses."""
-        if owners.server_side or owners.deploy_tool.keeps_releases:
+        if owners.server_side or owners.deploy_tool.remembers_releases:
             return False
         stored = find_object(ObjectIdentity(*self.owner), cluster.snapshot)
         # With all its fields in the input, such a manifest would have shown the owners.
-        is_whole = stored is not None and cluster.snapshot.original(stored) is not None
+        is_whole = stored is not None and cluster.snapshot.original_document(stored) is not None
         return owners.own is not None or not is_whole
 
     def _field_owners_if_reset(self, cluster: ClusterView) -> FieldOwners | None:

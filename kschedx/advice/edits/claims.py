@@ -111,9 +111,11 @@ class MovePodsWithoutClaims(DeletePods):
         return f"move {' and '.join(self.pods)} by deleting it with {claims}"
 
     def warning(self, scope: FixScope, veto: str) -> str:
-        claims = f"{inflect(len(self.claims), 'claim', 'claims')} {scope.names(self.claims)}"
+        claims = (
+            f"{inflect(len(self.claims), 'claim', 'claims')} {scope.join_short_names(self.claims)}"
+        )
         loss = "the data would be lost" if self.deleted_volumes else "the new volume would be empty"
-        return f"Do not delete {claims} to move {scope.names(self.pods)}: {loss}."
+        return f"Do not delete {claims} to move {scope.join_short_names(self.pods)}: {loss}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return DeletePods.apply_to_cluster(self, with_empty_claims(self.claims, cluster))
@@ -201,12 +203,12 @@ class RecreateClaim(Edit):
     """Whether the volume is deleted with the claim, because its reclaim policy is Delete."""
     storage_class: str
     """The class of the new claim. If it binds immediately, a late-binding copy of it is used."""
-    unused: bool = False
+    is_volume_empty: bool = False
     """Whether the volume was created empty while the pod was waiting, and so has no data."""
 
     @property
     def remedy(self) -> RemedyKind:
-        return super().remedy if self.unused else RemedyKind.LOSE_DATA
+        return super().remedy if self.is_volume_empty else RemedyKind.LOSE_DATA
 
     @classmethod
     def of(cls, claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> Self | None:
@@ -239,7 +241,7 @@ class RecreateClaim(Edit):
         class_phrase = f"StorageClass {self.storage_class}"
         if late_binding_version(self.storage_class, scope.cluster):
             class_phrase = f"a copy of {class_phrase} that has WaitForFirstConsumer"
-        return f"recreate claim {scope.name(self.claim)} with {class_phrase}"
+        return f"recreate claim {scope.short_name(self.claim)} with {class_phrase}"
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         proof = "its volume is newer than the pod, which has never had a node"
@@ -253,7 +255,7 @@ class RecreateClaim(Edit):
 
     def warning(self, scope: FixScope, veto: str) -> str:
         loss = "its data would be lost" if self.deletes_volume else "its new volume would be empty"
-        return f"Do not delete claim {scope.name(self.claim)}: {loss}."
+        return f"Do not delete claim {scope.short_name(self.claim)}: {loss}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
@@ -265,7 +267,7 @@ class RecreateClaim(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         # No printed command may delete data, and another pod may have written to a shared claim.
-        if not (self.unused and is_claim_named_after(self.claim, pod)):
+        if not (self.is_volume_empty and is_claim_named_after(self.claim, pod)):
             return Step(self.code, self.message)
         if ephemeral_volume_for(self.claim, pod):  # its controller would be quicker than kubectl
             return Step(self.code, self.message)
@@ -275,7 +277,9 @@ class RecreateClaim(Edit):
             class_name = f"{class_name}-late"
             late_binding = {"volumeBindingMode": WAIT_FOR_FIRST_CONSUMER}
             create_class = copy_class_command(self.storage_class, class_name, late_binding)
-        step = Step(self.code, self.message, prerequisite=create_class, checked_pod=pod.key)
+        step = Step(
+            self.code, self.message, prerequisite=create_class, required_pending_pod=pod.key
+        )
         if (template := _template_of(self.claim, pod, cluster)) is not None:
             command = renew_claim_command(self.claim, template.claim.metadata.name, pod)
             return template.with_class(class_name, replace(step, command=command))
@@ -330,7 +334,7 @@ class CorrectSelector(LabelVolume):
         return f"recreate claim {self.claim}, selecting {self.labels[0]}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"recreate claim {scope.name(self.claim)} with the selector {self.labels[0]}"
+        return f"recreate claim {scope.short_name(self.claim)} with the selector {self.labels[0]}"
 
     @property
     def proviso(self) -> str:

@@ -82,7 +82,7 @@ class CloudPool(Record):
 
     kind: PoolKind
     """The kind of pool, such as an EKS node group, with its command templates."""
-    names: Names
+    placeholder_values: Names
     """The known values for those templates, such as the names of the cluster and the pool."""
 
     @classmethod
@@ -107,7 +107,7 @@ class CloudPool(Record):
     def count_nodes(self, cluster: ClusterView) -> int | None:
         """Count the cluster's nodes that are in this pool; None if its name is not known."""
         # A pool is told apart by its kind's node label or, if the kind has none, by its own name.
-        if self.kind.label == "" and "name" not in self.names:
+        if self.kind.label == "" and "name" not in self.placeholder_values:
             return None
         return sum(self.of(name, cluster) == self for name in cluster.nodes)
 
@@ -116,7 +116,7 @@ class CloudPool(Record):
 
         The step's hints say where to find the values of the remaining placeholders.
         """
-        values = {**self.names, **values}
+        values = {**self.placeholder_values, **values}
         command = join_commands(cloud_command(template, values) for template in templates)
         notes = [Row(Label.NOTE, self.kind.note)] if self.kind.note else []
         hints = *notes, *lookup_rows(self.kind.cloud, command.placeholders, values)

@@ -81,7 +81,7 @@ class CorrectValue(MeantValue, PodEdit):
         return f"change the {self.noun} {self.wrong} to {self.right}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"{self.message} in {scope.workload}"
+        return f"{self.message} in {scope.workload_text}"
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         dotted_path = path[1:].replace("/", ".")  # `path` is a JSON pointer
@@ -105,7 +105,9 @@ class UseDefaultScheduler(CorrectValue):
     proviso: ClassVar[str] = "if that scheduler will do"
 
     def describe(self, scope: FixScope) -> str:
-        return f"change the schedulerName of {scope.workload} from {self.wrong} to {self.right}"
+        return (
+            f"change the schedulerName of {scope.workload_text} from {self.wrong} to {self.right}"
+        )
 
 
 class LookInNamespace(PodEdit):

@@ -171,7 +171,7 @@ class SetResources(PodEdit):
             f"{field} to {min(values)}" if len(values) == 1 else field
             for field, values in amounts_by_field.items()
         ]
-        return f"set {join_names(fields)} in {scope.workload}"
+        return f"set {join_names(fields)} in {scope.workload_text}"
 
     @property
     def proviso(self) -> str:
@@ -251,9 +251,11 @@ class ProvideKeys(Edit):
         snapshot = cluster.snapshot
         address = (self.kind, self.namespace, self.name)
         # A snapshot has no data of such objects. It only records what a simulated change wrote.
-        contents = ConfigContents(keys=dict.fromkeys(self.keys, True), is_assumed=not self.exists)
-        rewritten = {**snapshot.rewritten, address: contents}
-        return cluster.with_snapshot(replace(snapshot, rewritten=rewritten))
+        contents = ConfigContents(
+            presence_by_key=dict.fromkeys(self.keys, True), assumes_all_keys=not self.exists
+        )
+        rewritten = {**snapshot.written_configs, address: contents}
+        return cluster.with_snapshot(replace(snapshot, written_configs=rewritten))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return Step(self.code, self.message, command=self.command)

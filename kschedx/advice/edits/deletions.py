@@ -42,16 +42,16 @@ class DeletePods(Edit):
 
     def any_is_recreated(self, cluster: ClusterView) -> bool:
         """Return whether a controller would create a replacement for any of the pods."""
-        pods = (view.pod for view in map(cluster.find, self.pods) if view is not None)
+        pods = (view.pod for view in map(cluster.find_pod, self.pods) if view is not None)
         return any(pod.metadata.controller and not pod.terminating for pod in pods)
 
     def warning(self, scope: FixScope, veto: str) -> str:
         if self.any_is_recreated(scope.cluster):
-            return f"Do not delete {scope.pods(self.pods)}: {veto}."
+            return f"Do not delete {scope.describe_pods(self.pods)}: {veto}."
         they_have = inflect(len(self.pods), "it has", "they have")
-        pods = noun_and_names("pod", [*map(scope.name, self.pods)])
+        pods = noun_and_names("pod", [*map(scope.short_name, self.pods)])
         if self._has_similar_bare_pods(scope.cluster):
-            pods = f"pods such as {scope.name(self.pods[0])}"
+            pods = f"pods such as {scope.short_name(self.pods[0])}"
             they_have = "they have"
         return f"Do not delete {pods}: {they_have} no controller and would not come back."
 
@@ -86,7 +86,7 @@ class DeleteBarePod(DeletePods):
         return "nothing recreates a pod without a controller"
 
     def describe(self, scope: FixScope) -> str:
-        return f"delete pod {scope.names(self.pods)}"
+        return f"delete pod {scope.join_short_names(self.pods)}"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = delete_command(self.pods)
@@ -114,7 +114,7 @@ class EndDeletion(DeletePods):
 
     def warning(self, scope: FixScope, veto: str) -> str:
         verb = "remove the finalizers of" if any(self.finalizers) else "force-delete"
-        return f"Do not {verb} {scope.pods(self.pods)}: {veto}."
+        return f"Do not {verb} {scope.describe_pods(self.pods)}: {veto}."
 
 
 class RecreatePods(Edit):
@@ -132,7 +132,7 @@ class RecreatePods(Edit):
         return f"delete {' and '.join(self.pods)}, to be recreated by the controller"
 
     def describe(self, scope: FixScope) -> str:
-        pods = noun_and_names("pod", [*map(scope.name, self.pods)])
+        pods = noun_and_names("pod", [*map(scope.short_name, self.pods)])
         they_are = inflect(len(self.pods), "it is", "they are")
         when = " once the change is applied" if scope.is_new_pod else ""
         return f"delete {pods}{when}, so that {they_are} recreated"

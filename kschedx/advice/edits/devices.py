@@ -212,7 +212,7 @@ class DeleteDeviceClaim(KeyedEdit):
         return f"delete claim {relative_name(self.claim, namespace)}, which no pod uses"
 
     def warning(self, scope: FixScope, veto: str) -> str:
-        return f"Do not delete claim {scope.name(self.claim)}: {veto}."
+        return f"Do not delete claim {scope.short_name(self.claim)}: {veto}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(ResourceClaim, [self.claim])

@@ -50,7 +50,7 @@ class AddDrainOptions(Edit):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.DRAIN_FLAG
     cost: ClassVar[Cost] = Cost.REPAIRED
     nodes: tuple[str, ...]
-    added: tuple[str, ...]
+    added_options: tuple[str, ...]
     """The options to add."""
     all_options: tuple[str, ...]
     """All options of the resulting kubectl drain command."""
@@ -60,13 +60,17 @@ class AddDrainOptions(Edit):
     @property
     def is_auxiliary(self) -> bool:
         """Whether the options only complete a fix. Ignoring budgets is a fix of its own."""
-        return DISABLE_EVICTION not in self.added
+        return DISABLE_EVICTION not in self.added_options
 
     @property
     def approver(self) -> str:
         if self.pods_losing_data:
             return f"the owner of {join_names(self.pods_losing_data)}"
-        return "the owners of the PodDisruptionBudgets" if DISABLE_EVICTION in self.added else ""
+        return (
+            "the owners of the PodDisruptionBudgets"
+            if DISABLE_EVICTION in self.added_options
+            else ""
+        )
 
     @property
     def question(self) -> str:
@@ -74,20 +78,20 @@ class AddDrainOptions(Edit):
 
     @property
     def message(self) -> str:
-        return f"add {join_names(self.added)}"
+        return f"add {join_names(self.added_options)}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"add {join_names(self.added)} to the drain command"
+        return f"add {join_names(self.added_options)} to the drain command"
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         if self.pods_losing_data:
             yield Row(Label.ASK, "whoever needs that data")
-        if DISABLE_EVICTION in self.added:
+        if DISABLE_EVICTION in self.added_options:
             yield Row(Label.HARM, "ignores all PodDisruptionBudgets")
             yield Row(Label.ASK, "the owners of the PodDisruptionBudgets")
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        command = kubectl("drain", *self.nodes, *sorted({*self.all_options, *self.added}))
+        command = kubectl("drain", *self.nodes, *sorted({*self.all_options, *self.added_options}))
         return Step(self.code, self.message, command=command)
 
 
@@ -96,7 +100,7 @@ class BeforeDrain(WorkloadEdit, kw_only=True):
 
     waits: bool = True
     """Whether the command waits for the new pods. It must not if one of them never gets Ready."""
-    nodes: tuple[str, ...]
+    nodes_to_cordon: tuple[str, ...]
     """Nodes to cordon first, so that the new pods are not evicted as well."""
 
 
@@ -118,13 +122,13 @@ class RestartElsewhere(BeforeDrain):
 
     @property
     def message(self) -> str:
-        are = inflect(len(self.nodes), "is", "are")
-        return f"restart Deployment {self.workload} while {join_names(self.nodes)} {are} cordoned"
+        are = inflect(len(self.nodes_to_cordon), "is", "are")
+        return f"restart Deployment {self.workload} while {join_names(self.nodes_to_cordon)} {are} cordoned"
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
-        names = [scope.name(edit.workload) for edit in (self, *others)]
+        names = [scope.short_name(edit.workload) for edit in (self, *others)]
         deployments = f"{inflect(len(names), 'Deployment', 'Deployments')} {join_few_names(names)}"
-        if nodes := not_cordoned(self.nodes, scope.cluster):
+        if nodes := not_cordoned(self.nodes_to_cordon, scope.cluster):
             return f"restart {deployments} after you cordon {join_few_names(nodes)}"
         return f"restart {deployments}, whose new pods then start on other nodes"
 
@@ -133,7 +137,7 @@ class RestartElsewhere(BeforeDrain):
         if self.waits:
             commands.append(kubectl("rollout", "status", *self.kubectl_arguments))
         command = join_commands(commands)
-        prerequisite = cordon(self.nodes, cluster)
+        prerequisite = cordon(self.nodes_to_cordon, cluster)
         return Step(self.code, self.message, command=command, prerequisite=prerequisite)
 
 
@@ -143,32 +147,32 @@ class AddReplicaForDrain(BeforeDrain):
     code: ClassVar[str] = "scale-up"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
     cost: ClassVar[Cost] = Cost.POD_CHANGED
-    before: int
+    replicas_before: int
     """The number of replicas before the edit. `replicas` is the number during the drain."""
     replicas: int
 
     @property
-    def scales_to(self) -> int:
+    def new_replica_count(self) -> int:
         return self.replicas
 
     @property
     def message(self) -> str:
         return (
-            f"scale {self.kind} {self.workload} from {self.before} to {self.replicas} replicas "
+            f"scale {self.kind} {self.workload} from {self.replicas_before} to {self.replicas} replicas "
             "until it is over"
         )
 
     def describe(self, scope: FixScope) -> str:
-        name = f"{self.kind} {scope.name(self.workload)}"
-        return f"scale {name} from {self.before} to {self.replicas} replicas for now"
+        name = f"{self.kind} {scope.short_name(self.workload)}"
+        return f"scale {name} from {self.replicas_before} to {self.replicas} replicas for now"
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
-        names = join_few_names([scope.name(edit.workload) for edit in (self, *others)])
+        names = join_few_names([scope.short_name(edit.workload) for edit in (self, *others)])
         return f"add a replica to {names} for now"
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
-        yield from _cordon_note(not_cordoned(self.nodes, scope.cluster))
+        yield from _cordon_note(not_cordoned(self.nodes_to_cordon, scope.cluster))
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         if Owner.of(workload) != self.owner:
@@ -184,7 +188,7 @@ class AddReplicaForDrain(BeforeDrain):
             wait = kubectl("wait", *self.kubectl_arguments, ready, "--timeout=10m")
         command = join_commands((self.scale_command, wait)) if self.waits else self.scale_command
         target = ObjectIdentity(*self.owner)
-        prerequisite = cordon(self.nodes, cluster)
+        prerequisite = cordon(self.nodes_to_cordon, cluster)
         return Step(self.code, self.message, target, command=command, prerequisite=prerequisite)
 
 
@@ -227,7 +231,7 @@ class BudgetEdit(Edit):
 
     def name_with(self, others: Sequence[BudgetEdit], scope: FixScope) -> str:
         """Return a phrase that names this edit's budget, and those of the `others`."""
-        names = [scope.name(edit.budget) for edit in (self, *others)]
+        names = [scope.short_name(edit.budget) for edit in (self, *others)]
         return noun_and_names("PodDisruptionBudget", names)
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:

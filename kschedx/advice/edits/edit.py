@@ -50,7 +50,7 @@ class FixScope(Naming, dict=True):
     """What a fix is about: its pod and cluster, and the namespace that names omit."""
 
     pod: Pod
-    source: OperatorResource | str = ""
+    spec_source: OperatorResource | str = ""
     """What defines the pod's spec, such as "Deployment web"; empty if an operator has made it."""
     is_new_pod: bool = False
     """Whether the pod is yet to be made from a new template, so that nothing needs a restart."""
@@ -60,7 +60,7 @@ class FixScope(Naming, dict=True):
     """Whether the fix corrects a planned change, which the custom resource does not have yet."""
     unit: Callable[[str], Unit] | None = None
     """Gives the unit in which the rest of the answer shows a resource, by the resource's name."""
-    baseline: Outcome | None = None
+    outcome_without_fix: Outcome | None = None
     """What happens without the fix; None if that was not simulated."""
 
     @cached_property
@@ -68,15 +68,17 @@ class FixScope(Naming, dict=True):
         return TargetPools(self.pod, self.cluster)
 
     @property
-    def workload(self) -> str:
-        return str(self.source or "the pod")
+    def workload_text(self) -> str:
+        return str(self.spec_source or "the pod")
 
-    def amounts(self, resource: str, before: int, after: int) -> tuple[str, str]:
+    def format_amounts(self, resource: str, before: int, after: int) -> tuple[str, str]:
         """Format an old and a new amount, in the answer's unit if the new one is exact in it."""
         unit = self.unit(resource) if self.unit else Unit.of(resource, before, [after])
-        if unit.number(after) != unit.number(after, needed=True):  # rounded down, and rounded up
+        if unit.format_number(after) != unit.format_number(
+            after, needed=True
+        ):  # rounded down, and rounded up
             unit = Unit.of(resource, after, [before, 1])
-        return unit.number(before, needed=True), unit.number(after)
+        return unit.format_number(before, needed=True), unit.format_number(after)
 
 
 WorkloadT = TypeVar("WorkloadT", bound=Templated)
@@ -126,14 +128,14 @@ class Step(Record):
     """A command to run before `command`; empty if none is needed."""
     wait: str = ""
     """What the next step has to wait for, such as "until the new nodes are Ready"; may be empty."""
-    confirm: CommandLine = NO_COMMAND
+    confirm_command: CommandLine = NO_COMMAND
     """A read-only command with which the user can confirm the cause; usually empty."""
     look_for: str = ""
-    """What to look for in the output of `confirm`."""
-    looks_up: str = ""
-    """The placeholder in `command` whose value `confirm` shows, such as "NEW_SIZE"; often empty."""
+    """What to look for in the output of `confirm_command`."""
+    looked_up_placeholder: str = ""
+    """The placeholder in `command` whose value `confirm_command` shows, such as "NEW_SIZE"; often empty."""
     is_check_first: bool = False
-    """Whether `confirm` helps to decide if the commands should be run at all."""
+    """Whether `confirm_command` helps to decide if the commands should be run at all."""
     hints: tuple[Row, ...] = ()
     """The rows to read before `command`, such as where to find the values of its placeholders."""
     owner: str = ""
@@ -151,13 +153,13 @@ class Step(Record):
 
     The change has to be made in its limits, so the step has no command. Usually empty.
     """
-    joint_command: CommandLine = NO_COMMAND
+    combined_command: CommandLine = NO_COMMAND
     """One command for this step and the others on the same object, which a card shows instead."""
     resource_patch: ResourcePatch | None = None
     """The change as a patch of the operator's custom resource; None if its field is not certain."""
     deleted_pods: tuple[str, ...] = ()
     """The pods that `command` deletes, so that they are recreated, as "namespace/name"."""
-    checked_pod: str = ""
+    required_pending_pod: str = ""
     """The pod that must still wait for `command` to succeed, as "namespace/name"."""
     may_be_gone: bool = False
     """Whether the controller may have replaced the pod to delete by then."""
@@ -166,9 +168,10 @@ class Step(Record):
 
     @property
     def confirms_first(self) -> bool:
-        """Whether `confirm` is run before `command`, as when it shows a placeholder's value."""
+        """Whether `confirm_command` is run before `command`, as when it shows a placeholder's value."""
         return self.is_check_first or (
-            bool(self.looks_up) and self.looks_up in self.command.placeholders
+            bool(self.looked_up_placeholder)
+            and self.looked_up_placeholder in self.command.placeholders
         )
 
     @property
@@ -235,12 +238,12 @@ class Edit(Record):
         return False
 
     @property
-    def size(self) -> float:
+    def change_size(self) -> float:
         """How much the edit changes, to compare it with others of its kind."""
         return self.removes_placement_rule  # 1 for removing a whole rule, and otherwise 0
 
     @property
-    def scales_to(self) -> int | None:
+    def new_replica_count(self) -> int | None:
         """The number of replicas that the edit gives its step's target; None if it keeps them."""
         return None
 
@@ -340,7 +343,7 @@ class Edit(Record):
         """Return the pod and the cluster as they are after the edit, for a simulation."""
         return pod, self.apply_to_cluster(cluster)
 
-    def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
+    def other_workloads_to_roll_out(self, snapshot: Snapshot) -> Sequence[Workload]:
         """Return the other workloads that the edit rolls out, with their new templates."""
         return ()
 
@@ -549,13 +552,13 @@ class PodEdit(Edit):
         if workload is None or workload.metadata.controller is not None:
             return self._manifest_step(pod, cluster.snapshot)
         step = self.workload_step(workload)
-        original = cluster.snapshot.original(workload)
+        original = cluster.snapshot.original_document(workload)
         path = POD_SPEC_PATHS.get(workload.kind)
         may_be_unread = self.prefers_unread_patch or not step.patch
         if may_be_unread and path and (patch := self.unread_patch(original, path)):
             command = patch_command(workload.kind, workload.namespace, workload.name, patch)
             step = replace(step, patch=patch, command=command)
-        if BY_TYPE[type(workload)].custom:
+        if BY_TYPE[type(workload)].is_custom:
             return step  # kubectl set knows only the built-in kinds
         kind = workload.kind.lower()
         template = Pod(spec=workload.template.spec)
@@ -578,6 +581,6 @@ class PodEdit(Edit):
         written = Pod(spec=manifest_pod_spec(item or job or pod)).with_spec(priority=None)
         patch = json_patch(written.spec, self.apply_to_pod(written).spec, path)
         if self.prefers_unread_patch or not patch:
-            patch = self.unread_patch(item and snapshot.original(item), path) or patch
+            patch = self.unread_patch(item and snapshot.original_document(item), path) or patch
         command = recreate_command(item, patch, snapshot) if item and patch else NO_COMMAND
         return Step(self.code, self.message, target, patch, command)

@@ -35,7 +35,7 @@ class SetEphemeralClass(PodEdit):
         return f"set StorageClass {self.new_claim.storage_class} on ephemeral volume {self.volume}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"{self.message} of {scope.workload}"
+        return f"{self.message} of {scope.workload_text}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(volumes=tuple(map(self._with_class, pod.spec.volumes)))

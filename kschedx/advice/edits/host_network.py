@@ -39,7 +39,7 @@ class DropHostPort(PodEdit):
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         ports = noun_and_names("host port", [str(edit.port) for edit in (self, *others)])
-        return f"remove the {ports} from {scope.workload}"
+        return f"remove the {ports} from {scope.workload_text}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(
@@ -62,11 +62,11 @@ class ChangeHostPort(PodEdit):
         return f"change host port {self.port}/{self.protocol} to {self.new_port}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"change the host port of {scope.workload} from {self.port} to {self.new_port}"
+        return f"change the host port of {scope.workload_text} from {self.port} to {self.new_port}"
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         numbers = join_few_names([str(edit.new_port) for edit in (self, *others)])
-        return f"give {scope.workload} other host ports, such as {numbers}"
+        return f"give {scope.workload_text} other host ports, such as {numbers}"
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         yield from super().rows(scope)
@@ -105,7 +105,7 @@ class LeaveHostNetwork(PodEdit):
     message: ClassVar[str] = "set hostNetwork: false and remove every host port"
 
     def describe(self, scope: FixScope) -> str:
-        return f"turn off hostNetwork in {scope.workload} and remove its host ports"
+        return f"turn off hostNetwork in {scope.workload_text} and remove its host ports"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         # With hostNetwork, the API server has set a host port for every port of the pod.

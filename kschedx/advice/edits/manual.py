@@ -37,15 +37,15 @@ class ManualStep(Edit):
     """The step's Harm, Ask, Unsure and Note rows."""
     command: CommandLine = NO_COMMAND
     """The command that carries out the step; empty if there is none."""
-    confirm: CommandLine = NO_COMMAND
+    confirm_command: CommandLine = NO_COMMAND
     """A read-only command with which the user can confirm the cause."""
     look_for: str = ""
-    """What to look for in the output of `confirm`, such as "a status other than Running"."""
-    looks_up: str = ""
-    """The placeholder in `command` whose value `confirm` shows, such as "NEW_SIZE"; often empty."""
+    """What to look for in the output of `confirm_command`, such as "a status other than Running"."""
+    looked_up_placeholder: str = ""
+    """The placeholder in `command` whose value `confirm_command` shows, such as "NEW_SIZE"; often empty."""
     diff: Diff | None = None
     """The exact change of a manifest, if no edit makes it."""
-    result: str = ""
+    expected_result: str = ""
     """What the step should achieve, such as "the claim gets a volume"."""
     remedy: RemedyKind = RemedyKind.REPAIR_COMPONENT
     """The kind of fix, which decides its place in the list of fixes."""
@@ -55,13 +55,13 @@ class ManualStep(Edit):
     """Whether nothing proves that the step repairs the cause."""
     edits: Edits = ()
     """The same change as edits, for its patch. If a simulation confirms them, they are used."""
-    changes: bool = True
+    makes_change: bool = True
     """Whether the step changes something. Waiting or reading a log does not."""
     is_always_shown: bool = False
     """Whether to keep a step that only reads, even if the diagnosis already says where to look."""
     is_follow_up: bool = False
     """Whether the step is needed as well as the one before it, and so is no alternative."""
-    in_template: bool = False
+    changes_template: bool = False
     """Whether the step changes the pod's own template.
 
     If so, the advice also says whether a rollout starts, and where to make the change so that it is
@@ -75,17 +75,17 @@ class ManualStep(Edit):
     """The pods that `command` deletes, as "namespace/name"."""
     why_untested: str = ""
     """Why the step was not simulated, if such a step usually is."""
-    until: str = ""
+    until_clause: str = ""
     """What a person must do before `command` is safe, such as "until the owner has agreed"."""
     loses_data: bool = False
     """Whether the step deletes data. No command is then printed, because users paste commands."""
 
     @property
-    def removes_cause(self) -> bool:
+    def counts_as_solution(self) -> bool:
         """Whether the step counts as solving the problem, although it is not simulated."""
         if self.is_guess:
             return False
-        has_effect = self.changes or self.remedy is RemedyKind.WAIT
+        has_effect = self.makes_change or self.remedy is RemedyKind.WAIT
         return self.repairs_cause or (has_effect and self.remedy.is_repair)
 
     @property
@@ -100,18 +100,18 @@ class ManualStep(Edit):
     def untested_rows(self) -> tuple[Row, ...]:
         """The rows of the step if no simulation tests it."""
         rows = [*self.notes]
-        is_check = not self.changes and (self.confirm or self.command)
+        is_check = not self.makes_change and (self.confirm_command or self.command)
         # Checking and waiting leave nothing to simulate, unless the step promises a result.
-        if self.result or not (is_check or self.remedy is RemedyKind.WAIT):
-            rows.append(not_simulated_row(self.result))
+        if self.expected_result or not (is_check or self.remedy is RemedyKind.WAIT):
+            rows.append(not_simulated_row(self.expected_result))
         if self.why_untested:
             rows.append(Row(Label.UNSURE, self.why_untested))
         return tuple(rows)
 
     @property
     def tested_rows(self) -> tuple[Row, ...]:
-        """The rows of the step if a simulation of the user's change with it has shown `result`."""
-        return *self.notes, result_row(self.result)
+        """The rows of the step if a simulation of the user's change with it has shown `expected_result`."""
+        return *self.notes, result_row(self.expected_result)
 
     @property
     def diff_rows(self) -> tuple[Row, ...]:
@@ -119,18 +119,23 @@ class ManualStep(Edit):
 
     def with_check(self, check: Check, looks_up: str = "") -> Self:
         """Return the step with this read-only command, which may look up a placeholder."""
-        return replace(self, confirm=check.command, look_for=check.look_for, looks_up=looks_up)
+        return replace(
+            self,
+            confirm_command=check.command,
+            look_for=check.look_for,
+            looked_up_placeholder=looks_up,
+        )
 
-    def after(self, until: str, command: CommandLine) -> Self:
+    def with_command_after(self, until: str, command: CommandLine) -> Self:
         """Return the step with a `command` that has to wait for the condition `until`."""
-        return replace(self, until=until, command=command)
+        return replace(self, until_clause=until, command=command)
 
     @property
     def all_instructions(self) -> tuple[Step, ...]:
         """`instructions`, preceded by a step that waits if the command has a condition `until`."""
-        if not (self.until and self.command):
+        if not (self.until_clause and self.command):
             return (self.instructions,)
-        wait = waiting_step(f"wait {self.until}", self.until)
+        wait = waiting_step(f"wait {self.until_clause}", self.until_clause)
         return wait, replace(self.instructions, is_check_first=True)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -139,16 +144,18 @@ class ManualStep(Edit):
     @property
     def instructions(self) -> Step:
         """The `Step` with the commands. Unlike that of other edits, it depends on no pod."""
-        if not (self.changes or self.confirm):
-            # `Step.command` is only for changes, so a command that only reads becomes `confirm`.
-            return Step(self.code, self.message, confirm=self.command, look_for=self.look_for)
+        if not (self.makes_change or self.confirm_command):
+            # `Step.command` is only for changes, so a command that only reads becomes `confirm_command`.
+            return Step(
+                self.code, self.message, confirm_command=self.command, look_for=self.look_for
+            )
         return Step(
             self.code,
             self.message,
             command=self.command,
-            confirm=self.confirm,
+            confirm_command=self.confirm_command,
             look_for=self.look_for,
-            looks_up=self.looks_up,
+            looked_up_placeholder=self.looked_up_placeholder,
             deleted_pods=self.deleted_pods,
         )
 
@@ -184,7 +191,7 @@ def reading_step(
     action: str, command: CommandLine = NO_COMMAND, *notes: Row, look_for: str = ""
 ) -> ManualStep:
     """Return a step that changes nothing, with the command that shows what to read."""
-    return ManualStep(action, notes, confirm=command, look_for=look_for, changes=False)
+    return ManualStep(action, notes, confirm_command=command, look_for=look_for, makes_change=False)
 
 
 def no_fix_step(action: str, check: Check) -> ManualStep:
@@ -195,4 +202,6 @@ def no_fix_step(action: str, check: Check) -> ManualStep:
 def saving_step(action: str, resources: str, *notes: Row) -> ManualStep:
     """Return the step that saves objects, such as "nodes,pods", in the file more.json."""
     command = save_objects_command(resources)
-    return ManualStep(action, notes, confirm=command, changes=False, asks_for_more_input=True)
+    return ManualStep(
+        action, notes, confirm_command=command, makes_change=False, asks_for_more_input=True
+    )

@@ -114,7 +114,7 @@ class MovePod(Edit):
         if workload_count > 1:
             # A count is enough here, because the Harm rows name the workloads.
             return f"move {len(moves)} pods of {workload_count} workloads off {nodes}"
-        return f"move {scope.pods(move.pod for move in moves)} off {nodes}"
+        return f"move {scope.describe_pods(move.pod for move in moves)} off {nodes}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         pod = cluster.snapshot.all(Pod)[self.pod]
@@ -212,11 +212,11 @@ def move_rows(edits: Edits, scope: FixScope) -> Iterator[Row]:
         move.pod for move in moves if own_empty_dirs(snapshot.all(Pod)[move.pod], snapshot)
     ]
     if pods_with_data:
-        yield Row(Label.HARM, f"loses the emptyDir data of {scope.pods(pods_with_data)}")
+        yield Row(Label.HARM, f"loses the emptyDir data of {scope.describe_pods(pods_with_data)}")
     for move in moves:
         yield Row(
             Label.NOTE,
-            f"{scope.name(move.pod)} is evicted while {move.node} is cordoned, "
+            f"{scope.short_name(move.pod)} is evicted while {move.node} is cordoned, "
             f"and its replacement fits {move.new_node}",
             is_detail=True,
         )
@@ -247,9 +247,9 @@ def _workload_rows(workload: str, moves: Sequence[MovePod], scope: FixScope) -> 
     elif price is MovePrice.DOWNTIME:
         yield Dip(workload, before=1, lowest=0).row
     elif any(pod.ready for pod in pods):
-        yield Dip(workload, before=ready, lowest=ready - 1, has_more=True).row
+        yield Dip(workload, before=ready, lowest=ready - 1, wants_more_pods=True).row
     elif price is MovePrice.RESTART:
-        yield Row(Label.HARM, f"restarts {scope.pods(pod.key for pod in pods)}")
+        yield Row(Label.HARM, f"restarts {scope.describe_pods(pod.key for pod in pods)}")
 
 
 # Edits that keep other pods out of the way of a rollout.
@@ -319,7 +319,7 @@ class HoldPods(Edit):
         pending = "--field-selector=status.phase=Pending"
         confirm = kubectl("get", "pods", "-n", holds[0].pod.namespace, pending)
         look_for = "none of these pods, as their owner may bring them back"
-        return Step(self.code, self.message, confirm=confirm, look_for=look_for)
+        return Step(self.code, self.message, confirm_command=confirm, look_for=look_for)
 
     @staticmethod
     def can_hold(pod: Pod, cluster: ClusterView) -> bool:
@@ -397,9 +397,9 @@ class _Hold(Record):
         pod = self.pod
         workload = self._workload_or_pod
         if pod.metadata.controller is None:
-            return f"remove pod {scope.name(pod.key)}"
+            return f"remove pod {scope.short_name(pod.key)}"
         if self._job_name:
-            return f"suspend Job {scope.name(f'{pod.namespace}/{self._job_name}')}"
+            return f"suspend Job {scope.short_name(f'{pod.namespace}/{self._job_name}')}"
         name = workload_name(pod, self.cluster.snapshot, scope.namespace)
         if not isinstance(workload, Scalable):
             return f"scale {name} down by {format_count(self._removed_pod_count, 'pod')}"
@@ -464,7 +464,7 @@ class _Hold(Record):
         """
         note = Row(Label.NOTE, f"afterwards, {afterwards}")
         source = managed_by(self._workload_or_pod, self.cluster.snapshot)
-        if source and source.reverts:
+        if source and source.may_revert_patches:
             return _Instructions(rows=(note, source_row(source), diff.row))
         return _Instructions(command, (note,))
 
@@ -477,7 +477,11 @@ class _Hold(Record):
         snapshot = self.cluster.snapshot
         source = managed_by(pod, snapshot)
         can_be_recreated = find_recreatable(ObjectIdentity.of(pod), pod, snapshot)
-        if not can_be_recreated or pod_refusal(pod, snapshot) or (source and source.reverts):
+        if (
+            not can_be_recreated
+            or pod_refusal(pod, snapshot)
+            or (source and source.may_revert_patches)
+        ):
             return _Instructions()  # something would be lost, or a tool would bring the pod back
         arguments = "pod", pod.name, "-n", pod.namespace
         steps = (

@@ -189,7 +189,7 @@ class TaintOutOfService(NodeEdit):
         return f"taint {self.node} as out of service"
 
     @property
-    def until(self) -> str:
+    def until_clause(self) -> str:
         """What must be so before the command is safe."""
         return f"until the machine of {self.node} is powered off"
 
@@ -215,7 +215,7 @@ class TaintOutOfService(NodeEdit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         confirm, look_for = self.check.command, self.check.look_for
         step = super().step(pod, cluster)
-        return replace(step, confirm=confirm, look_for=look_for, is_check_first=True)
+        return replace(step, confirm_command=confirm, look_for=look_for, is_check_first=True)
 
 
 class LabelNode(NodeEdit):

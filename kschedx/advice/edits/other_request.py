@@ -66,7 +66,7 @@ class LowerOtherRequest(Edit):
     def describe(self, scope: FixScope) -> str:
         name = name_owner(self.owner, scope.namespace)
         pod = self.neighbour_pod(scope.cluster.snapshot)
-        clause = self.request_edit.describe(replace(scope, pod=pod, source=name))
+        clause = self.request_edit.describe(replace(scope, pod=pod, spec_source=name))
         if len(pod.spec.containers) > 1 or pod.spec.init_containers:
             # For such a pod, the clause names the container instead of the workload.
             clause += f" in {name}"
@@ -75,7 +75,7 @@ class LowerOtherRequest(Edit):
     def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.ASK, f"the owner of {name_owner(self.owner, scope.namespace)}")
 
-    def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
+    def other_workloads_to_roll_out(self, snapshot: Snapshot) -> Sequence[Workload]:
         neighbour = template_owner(self.neighbour_pod(snapshot), snapshot)
         assert neighbour is not None
         return [apply_to_workload(self.neighbour_edits, neighbour)]

@@ -82,13 +82,13 @@ class AddToleration(PodEdit):
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         if not others and (purpose := self._purpose):
-            return f"let {scope.workload} run on {purpose.kind} nodes, with a toleration"
+            return f"let {scope.workload_text} run on {purpose.kind} nodes, with a toleration"
         taints = noun_and_names("taint", [str(edit.taint) for edit in (self, *others)])
-        return f"let {scope.workload} tolerate the {taints}"
+        return f"let {scope.workload_text} tolerate the {taints}"
 
     @property
     def proviso(self) -> str:
-        return self._purpose.proviso if self._purpose else ""
+        return self._purpose.safe_if_clause if self._purpose else ""
 
     def open_proviso(self, scope: FixScope) -> str:
         """Return the proviso, unless the pod evidently belongs on the GPU nodes with this taint.
@@ -143,7 +143,7 @@ class AddToleration(PodEdit):
         value = self.taint.value
         if self.is_spot:
             return SPOT
-        if (purpose := purpose_of(key, value)) is not None and purpose.proviso:
+        if (purpose := purpose_of(key, value)) is not None and purpose.safe_if_clause:
             return purpose
         if key.endswith("/arch"):
             return TaintPurpose(value, "if its images are built for them")
@@ -178,7 +178,7 @@ class DropNodeSelector(PodEdit):
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         labels = join_names([f"{edit.key}={edit.value}" for edit in (self, *others)])
-        return f"remove {labels} from the nodeSelector of {scope.workload}"
+        return f"remove {labels} from the nodeSelector of {scope.workload_text}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _describe_lost_host_data(pod)
@@ -218,7 +218,7 @@ class DropNodeName(PodEdit):
         return f"remove nodeName {self.node}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"remove nodeName from {scope.workload}, so that the scheduler chooses a node"
+        return f"remove nodeName from {scope.workload_text}, so that the scheduler chooses a node"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(node_name="")
@@ -255,7 +255,7 @@ class DropNodeAffinity(AffinityEdit):
         return " ".join(filter(None, ("remove the required node affinity", self.required)))
 
     def describe(self, scope: FixScope) -> str:
-        return f"remove the required node affinity of {scope.workload}"
+        return f"remove the required node affinity of {scope.workload_text}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _describe_lost_host_data(pod)
@@ -292,7 +292,7 @@ class WidenNodeAffinity(AffinityEdit):
         return _describe_lost_host_data(pod)
 
     def describe(self, scope: FixScope) -> str:
-        return f"let the node affinity of {scope.workload} accept {self.key}={self.value} too"
+        return f"let the node affinity of {scope.workload_text} accept {self.key}={self.value} too"
 
     def loosen(self, affinity: Affinity) -> Affinity:
         return affinity.with_accepted_value(self.key, self.value)
@@ -310,35 +310,35 @@ class DropPodAffinity(AffinityEdit):
     topology_key: str
     selector: str
     """The rule's label selector, as text for the user."""
-    anti: bool
+    is_anti_affinity: bool
     """Whether the edit removes the anti-affinity, and not the affinity."""
 
     @property
     def rule(self) -> tuple[str, ...]:
-        return (POD_ANTI_AFFINITY if self.anti else POD_AFFINITY, self.topology_key)
+        return (POD_ANTI_AFFINITY if self.is_anti_affinity else POD_AFFINITY, self.topology_key)
 
     @property
     def message(self) -> str:
-        kind = "anti-affinity" if self.anti else "affinity"
-        where = "next to them" if self.anti else "without them"
+        kind = "anti-affinity" if self.is_anti_affinity else "affinity"
+        where = "next to them" if self.is_anti_affinity else "without them"
         return (
             f"remove the required {kind} to pods matching {self.selector} by {self.topology_key}, "
             f"so that it may run {where}"
         )
 
     def describe(self, scope: FixScope) -> str:
-        kind = "anti-affinity" if self.anti else "affinity"
-        return f"remove the required {kind} to pods with {self.selector} from {scope.workload}"
+        kind = "anti-affinity" if self.is_anti_affinity else "affinity"
+        return f"remove the required {kind} to pods with {self.selector} from {scope.workload_text}"
 
     @property
     def drawback(self) -> str:
         domain = topology_word(self.topology_key)
-        if self.anti:
+        if self.is_anti_affinity:
             return f"the pods may share one {domain}, and fail together"
         return f"it may no longer share a {domain} with those pods"
 
     def loosen(self, affinity: Affinity) -> Affinity:
-        return affinity.without_required_pod_terms(self.topology_key, anti=self.anti)
+        return affinity.without_required_pod_terms(self.topology_key, anti=self.is_anti_affinity)
 
 
 class WidenPodAffinity(AffinityEdit):
@@ -391,7 +391,7 @@ class KeepOnOneNode(PodEdit):
         return f"keep all its pods on one node (required pod affinity to {labels})"
 
     def describe(self, scope: FixScope) -> str:
-        return f"keep all pods of {scope.workload} on one node, with a pod affinity"
+        return f"keep all pods of {scope.workload_text} on one node, with a pod affinity"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         term = PodAffinityTerm(HOSTNAME, LabelSelector(dict(self.labels)))
@@ -415,7 +415,7 @@ class RunBeside(KeepOnOneNode):
         return f"run on the same node as {self.other}, with a pod affinity"
 
     def describe(self, scope: FixScope) -> str:
-        return f"let {scope.workload} {self.message}"
+        return f"let {scope.workload_text} {self.message}"
 
 
 # Edits of topology spread constraints

@@ -31,15 +31,15 @@ class RaisePriority(Priority, PodEdit):
     drawback: ClassVar[str] = "from then on, its pods may evict any pod of lower priority"
 
     @property
-    def size(self) -> float:
+    def change_size(self) -> float:
         return self.priority
 
     @property
     def message(self) -> str:
-        return f"use {self.class_words}"
+        return f"use {self.class_text}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"raise the priority of {scope.workload} with {self.class_words}"
+        return f"raise the priority of {scope.workload_text} with {self.class_text}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         # A manifest names only the class. The API server fills in `priority` from it.
@@ -65,10 +65,10 @@ class AllowPreemption(RaisePriority):
 
     @property
     def message(self) -> str:
-        return f"use {self.class_words} with preemptionPolicy PreemptLowerPriority"
+        return f"use {self.class_text} with preemptionPolicy PreemptLowerPriority"
 
     def describe(self, scope: FixScope) -> str:
-        return f"let {scope.workload} preempt, with {self.class_words}"
+        return f"let {scope.workload_text} preempt, with {self.class_text}"
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         yield from super().rows(scope)

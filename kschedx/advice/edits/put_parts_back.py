@@ -54,9 +54,12 @@ class PutPartsBack(PodEdit, dict=True):
         """
         if change is None or not obstacles:
             return None
-        if any(not each.parts or len(each.parts) < len(each.culprit) for each in obstacles):
+        if any(
+            not each.blamed_template_parts or len(each.blamed_template_parts) < len(each.culprit)
+            for each in obstacles
+        ):
             return None
-        parts = tuple(part for obstacle in obstacles for part in obstacle.parts)
+        parts = tuple(part for obstacle in obstacles for part in obstacle.blamed_template_parts)
         for part in parts:
             lacks_fields = not change.has_all_fields and not part.is_read_by_scheduler
             may_be_secret = any(
@@ -69,14 +72,14 @@ class PutPartsBack(PodEdit, dict=True):
 
     @cached_property
     def _earlier(self) -> Workload:
-        return self.change.item_without(self.parts)
+        return self.change.workload_without(self.parts)
 
     @property
     def message(self) -> str:
         return ", and ".join(describe_undoing(part, self.change) for part in self.parts)
 
     def describe(self, scope: FixScope) -> str:
-        return f"{self.message}, in {scope.workload}"
+        return f"{self.message}, in {scope.workload_text}"
 
     @property
     def proviso(self) -> str:
@@ -84,7 +87,7 @@ class PutPartsBack(PodEdit, dict=True):
         return "if the new version can run without that volume" if any(is_dropped) else ""
 
     def apply_to_pod(self, pod: Pod) -> Pod:
-        return carry_over(pod, self.change.item.template.spec, self._earlier.template.spec)
+        return carry_over(pod, self.change.workload.template.spec, self._earlier.template.spec)
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         changed: Any = super().apply_to_workload(workload)
@@ -119,6 +122,6 @@ class LeavePartsOut(PutPartsBack):
         """The diff of the template; empty if not all of its fields are known."""
         if not self.change.has_all_fields:
             return ()
-        item = self.change.item
+        item = self.change.workload
         after = self.change.values_without(self.parts)
         return (diff_of(f"{item.kind} {item.name}", self.change.after, after, "spec.template").row,)

@@ -20,7 +20,7 @@ def needs_zone(pod: Pod, cluster: ClusterView) -> bool:
 def required_label_keys(pod: Pod, cluster: ClusterView) -> Iterator[str]:
     """Yield the keys of the node labels that the pod's required rules and its volumes name."""
     spec = pod.spec
-    selectors = [pod.spec.required_nodes]
+    selectors = [pod.spec.required_node_affinity]
     yield from spec.node_selector
     yield from (
         rule.topology_key for rule in spec.topology_spread_constraints if is_hard_spread(rule)

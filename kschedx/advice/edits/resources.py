@@ -89,10 +89,10 @@ class LowerAmount(Edit):
 
     @property
     def remedy(self) -> RemedyKind:
-        return kind_of_cut(self.resource, self.size)
+        return kind_of_cut(self.resource, self.change_size)
 
     @property
-    def size(self) -> float:
+    def change_size(self) -> float:
         """The share of the amount that the edit takes away, from 0 to 1."""
         return 1 - self.after / self.before
 
@@ -125,38 +125,38 @@ class LowerRequest(LowerAmount, PodEdit):
     Four fields tell why the lower amount is acceptable. If none is set, the app may need more.
 
     - `corrects_unit` and `replaces_default`: nobody chose the higher amount, so it is a mistake.
-    - `corrects_unit` and `precedent`: the right amount is known, so no other amount is tried.
-    - `is_unused`: the metrics show that the lower amount is enough.
+    - `corrects_unit` and `precedent_clause`: the right amount is known, so no other amount is tried.
+    - `is_backed_by_usage`: the metrics show that the lower amount is enough.
     """
 
     code: ClassVar[str] = "lower-request"
     container: str
     corrects_unit: bool = False
     """Whether the edit only corrects a probable typo in the unit, and so takes nothing away."""
-    precedent: str = ""
+    precedent_clause: str = ""
     """Evidence that the lower amount is enough; empty if there is none.
 
     It completes "that is as much as ...", such as "its running pods request".
     """
-    followers: tuple[str, ...] = ()
+    copying_init_containers: tuple[str, ...] = ()
     """The init containers to which the pod's operator copies the container's resources."""
     replaces_default: bool = False
     """Whether the container states no request, and gets the default of a LimitRange."""
     keeps_limit: bool = False
     """Whether an equal limit stays: for an operator's pods, only new requests are verified."""
-    is_unused: bool = False
+    is_backed_by_usage: bool = False
     """Whether the measured usage of the workload's pods shows that they need no more."""
     lowers_pod_request: bool = False
     """Whether the pod-level request follows, as the API server sums it from the containers."""
-    earlier: int = 0
+    request_before_increase: int = 0
     """The request before the workload's change raised it; 0 if that is not known."""
-    had_limit: bool = False
+    had_same_limit: bool = False
     """Whether the container had the same limit before that change, so that the limit can stay."""
 
     @property
     def keeps_part_of_increase(self) -> bool:
         """Whether the pods are known to get more than they had before the workload's change."""
-        return 0 < self.earlier < self.after
+        return 0 < self.request_before_increase < self.after
 
     @property
     def remedy(self) -> RemedyKind:
@@ -167,18 +167,22 @@ class LowerRequest(LowerAmount, PodEdit):
     def takes_nothing_away(self) -> bool:
         """Whether the higher amount is a typo or a default, or the pods have run without it."""
         is_mistake = self.corrects_unit or self.replaces_default
-        return is_mistake or bool(self.precedent) or 0 < self.earlier == self.after
+        return (
+            is_mistake
+            or bool(self.precedent_clause)
+            or 0 < self.request_before_increase == self.after
+        )
 
     @property
     def corrects_misspelling(self) -> bool:
         return self.corrects_unit
 
     def milder_versions(self) -> list[Self]:
-        return [] if self.corrects_unit or self.precedent else super().milder_versions()
+        return [] if self.corrects_unit or self.precedent_clause else super().milder_versions()
 
     def for_more_pods(self, pods: int) -> Self:
         """Return the deepest cut that does no harm, which leaves the most room for more pods."""
-        if self.corrects_unit or self.precedent:
+        if self.corrects_unit or self.precedent_clause:
             return self  # the right amount is known
         amounts = lower_request_amounts(self.resource, self.before)
         harmless = (after for after in amounts if after * 2 >= self.before or self.replaces_default)
@@ -193,7 +197,7 @@ class LowerRequest(LowerAmount, PodEdit):
         fields = self._fields(scope)
         if self.corrects_unit:
             return f"correct the {self.resource} {fields} of {target} {self.from_to_text}"
-        before, after = scope.amounts(self.resource, self.before, self.after)
+        before, after = scope.format_amounts(self.resource, self.before, self.after)
         if self.replaces_default:
             return f"give {target} a {self.resource} request of its own, of up to {after}"
         if self._is_unstated(scope):
@@ -202,7 +206,7 @@ class LowerRequest(LowerAmount, PodEdit):
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         cuts = self, *others
-        amounts = (scope.amounts(cut.resource, cut.before, cut.after)[1] for cut in cuts)
+        amounts = (scope.format_amounts(cut.resource, cut.before, cut.after)[1] for cut in cuts)
         targets = [f"{amount} {cut.resource}" for cut, amount in zip(cuts, amounts, strict=True)]
         with_limits = [cut.lowers_limit(scope) for cut in cuts]
         fields = "requests and limits" if all(with_limits) else "requests"
@@ -220,7 +224,11 @@ class LowerRequest(LowerAmount, PodEdit):
 
     @property
     def proviso(self) -> str:
-        return "" if self.takes_nothing_away or self.is_unused else "if the app can do with that"
+        return (
+            ""
+            if self.takes_nothing_away or self.is_backed_by_usage
+            else "if the app can do with that"
+        )
 
     def proviso_in_note(self, scope: FixScope) -> str:
         return "if the app can do with the lower request" if self.proviso else ""
@@ -232,8 +240,8 @@ class LowerRequest(LowerAmount, PodEdit):
         would_lower_limit = replace(self, keeps_limit=False).lowers_limit(scope)
         if lowers_limit != would_lower_limit:  # only `keeps_limit` holds the equal limit back
             yield Row(Label.NOTE, "for the QoS class Guaranteed, lower the equal limit too")
-        if self.precedent:
-            yield Row(Label.NOTE, f"that is as much as {self.precedent}", is_detail=True)
+        if self.precedent_clause:
+            yield Row(Label.NOTE, f"that is as much as {self.precedent_clause}", is_detail=True)
 
     def _name_target(self, scope: FixScope) -> str:
         """Name the container for the user, or the workload if the pod has only one container."""
@@ -244,7 +252,7 @@ class LowerRequest(LowerAmount, PodEdit):
                 return f"{kind} {container.name}"
         if len(spec.containers) + len(spec.init_containers) > 1:
             return f"container {self.container}"
-        return scope.workload
+        return scope.workload_text
 
     def _fields(self, scope: FixScope) -> str:
         return "request and limit" if self.lowers_limit(scope) else "request"
@@ -286,13 +294,15 @@ class LowerRequest(LowerAmount, PodEdit):
 
         before = scheduler_amount(self.resource, container.resources.requests.get(self.resource, 0))
         after = self.after
-        if self.precedent and stored is not None:
+        if self.precedent_clause and stored is not None:
             # The evidence does not carry over, so the other workload gets its own earlier request.
             after = request_of(stored.template.spec, container.name, self.resource)
         if not 0 < after < before:
             return None
-        cut = replace(self, container=container.name, before=before, after=after, earlier=0)
-        cut = replace(cut, had_limit=False)
+        cut = replace(
+            self, container=container.name, before=before, after=after, request_before_increase=0
+        )
+        cut = replace(cut, had_same_limit=False)
         # Only `self` has been checked for harm, so the new cut must not be of a worse kind.
         return cut if cut.remedy <= self.remedy or self.takes_nothing_away else None
 
@@ -301,7 +311,7 @@ class LowerRequest(LowerAmount, PodEdit):
         stated = container.resources.requests.get(self.resource)
         # A template may state another request than its pods have, as when a VPA sets theirs.
         differs = stated is not None and scheduler_amount(self.resource, stated) != self.before
-        if container.name not in (self.container, *self.followers) or differs:
+        if container.name not in (self.container, *self.copying_init_containers) or differs:
             return container
         current = container.resources
         lowered = {self.resource: self.quantity}
@@ -314,7 +324,7 @@ class LowerRequest(LowerAmount, PodEdit):
         if self.resource not in _OVERCOMMITTABLE:
             # For devices and huge pages, the API server requires the limit to equal the request.
             return self.resource in container.resources.limits
-        limit_stays = self.replaces_default or self.keeps_limit or self.had_limit
+        limit_stays = self.replaces_default or self.keeps_limit or self.had_same_limit
         return self.equals_limit(container.resources) and not limit_stays
 
     def command(self, template: Pod, workload: Sequence[str]) -> CommandLine:
@@ -366,7 +376,9 @@ def mildest_fitting_cut(
     before = scheduler_amount(resource, quantity)
 
     def lower_request(after: int) -> LowerRequest:
-        return LowerRequest(resource, before, after, container.name, followers=followers)
+        return LowerRequest(
+            resource, before, after, container.name, copying_init_containers=followers
+        )
 
     def fits(after: int) -> bool:
         return excess(lower_request(after).apply_to_pod(pod)) <= 0
@@ -406,7 +418,7 @@ class CapRequest(LowerAmount):
         )
 
     def describe(self, scope: FixScope) -> str:
-        _, after = scope.amounts(self.resource, self.before, self.after)
+        _, after = scope.format_amounts(self.resource, self.before, self.after)
         vpa = self.find_autoscaler(scope.cluster)
         min_allowed = vpa.policy_for(self.container).min_allowed.get(self.resource, 0) if vpa else 0
         fields = (
@@ -495,11 +507,11 @@ class LowerPodRequest(LowerAmount, PodEdit):
         return f"lower the {self.resource} request in spec.resources {self.from_to_text}"
 
     def describe(self, scope: FixScope) -> str:
-        before, after = scope.amounts(self.resource, self.before, self.after)
+        before, after = scope.format_amounts(self.resource, self.before, self.after)
         fields = "request and limit" if self._limit_follows(scope.pod) else "request"
         return (
             f"lower the pod-level {self.resource} {fields} of "
-            f"{scope.workload} from {before} to {after}"
+            f"{scope.workload_text} from {before} to {after}"
         )
 
     def apply_to_pod(self, pod: Pod) -> Pod:

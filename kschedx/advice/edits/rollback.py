@@ -114,7 +114,11 @@ class UndoRollout(Edit):
         step = replace(step, deployed_by=source.name if source else "")
         # A tool such as Flux would revert `kubectl rollout undo`. And kubectl refuses to roll back
         # a paused workload or a custom resource.
-        if (source and source.reverts) or workload.paused or BY_TYPE[type(workload)].custom:
+        if (
+            (source and source.may_revert_patches)
+            or workload.paused
+            or BY_TYPE[type(workload)].is_custom
+        ):
             rows_and_diff = *rows, *_diff_rows(name, template_of(workload), template)
             return cls(template, f"revert the last change of {name}", step, rows_and_diff)
 
@@ -144,10 +148,10 @@ class UndoRollout(Edit):
             capitalized(self.clause),
             self.git_rows,
             command=self.instructions.command,
-            confirm=self.instructions.confirm,
+            confirm_command=self.instructions.confirm_command,
             look_for=self.instructions.look_for,
-            looks_up=self.instructions.looks_up,
-            result="the pods have the previous template again",
+            looked_up_placeholder=self.instructions.looked_up_placeholder,
+            expected_result="the pods have the previous template again",
             remedy=self.remedy,
             repairs_cause=is_cause,
         )
@@ -188,9 +192,9 @@ def _with_helm_commands(step: Step, workload: Workload) -> Step:
     return replace(
         step,
         command=helm("rollback", release, REVISION_PLACEHOLDER, "-n", namespace),
-        confirm=helm("history", release, "-n", namespace),
+        confirm_command=helm("history", release, "-n", namespace),
         look_for=_HOW_TO_CHOOSE_REVISION,
-        looks_up=REVISION_PLACEHOLDER,
+        looked_up_placeholder=REVISION_PLACEHOLDER,
     )
 
 
@@ -217,7 +221,7 @@ class ScaleBack(ScaleDown):
         if not self.is_earlier_count or self.describe_as_scaler_change(scope):
             return super().describe(scope)
         replicas = format_count(self.replicas, "replica")
-        return f"scale {self.kind} {scope.name(self.workload)} back to {replicas}"
+        return f"scale {self.kind} {scope.short_name(self.workload)} back to {replicas}"
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         pods = map(scope.cluster.snapshot.all(Pod).__getitem__, self.pods)
@@ -260,10 +264,10 @@ class UndoOtherRollout(UndoRollout):
         yield from self.git_rows
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
-        """Leave the troubled workload as it is. `other_workloads` has the rollback."""
+        """Leave the troubled workload as it is. `other_workloads_to_roll_out` has the rollback."""
         return workload
 
-    def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
+    def other_workloads_to_roll_out(self, snapshot: Snapshot) -> Sequence[Workload]:
         workload = self.owner and stored_workload(self.owner, snapshot)
         assert workload is not None
         return [workload.with_template(self.template)]

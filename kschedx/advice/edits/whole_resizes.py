@@ -24,7 +24,7 @@ from kschedx.model.ecosystem.clouds import GOOGLE
 def with_whole_resizes(edits: Edits, cluster: ClusterView, pod: Pod | None = None) -> Edits:
     """Return the edits with those that grow a GKE pool merged into one, which grows all its zones.
 
-    `pod` is the pod that the nodes are for. It may be None if `in_zone` is set wherever the zone
+    `pod` is the pod that the nodes are for. It may be None if `is_zone_required` is set wherever the zone
     matters. Other edits stay as they are.
     """
     by_pool: dict[str, list[AddNode]] = {}
@@ -56,7 +56,7 @@ def _whole_resize(
     sizes = gke_zone_sizes(pool, cluster)
     needed: Counter[str] = Counter()
     for edit in edits:
-        is_tied = zone_matters or edit.in_zone or ZONE in dict(edit.labels)
+        is_tied = zone_matters or edit.is_zone_required or ZONE in dict(edit.changed_labels)
         needed[edit.zone_in(cluster) if is_tied else ""] += edit.count
     # A resize cannot give the pool a further zone.
     if len(sizes) == 1 or "" in sizes or not needed.keys() <= {"", *sizes}:

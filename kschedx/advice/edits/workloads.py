@@ -112,7 +112,7 @@ class SetPartition(Edit):
 
     def describe(self, scope: FixScope) -> str:
         return (
-            f"update only one pod of {scope.name(self.stateful_set)} "
+            f"update only one pod of {scope.short_name(self.stateful_set)} "
             f"first (partition {self.partition})"
         )
 
@@ -149,7 +149,7 @@ class WorkloadEdit(Edit):
 
     @property
     def scale_command(self) -> CommandLine:
-        return kubectl("scale", *self.kubectl_arguments, f"--replicas={self.scales_to}")
+        return kubectl("scale", *self.kubectl_arguments, f"--replicas={self.new_replica_count}")
 
     def describe_as_scaler_change(self, scope: FixScope) -> str:
         """Describe a scale-down as a change of the limits of the workload's autoscaler.
@@ -160,11 +160,11 @@ class WorkloadEdit(Edit):
         snapshot = scope.cluster.snapshot
         workload = snapshot.get(workload_kind(self.kind), self.workload)
         scaler = scaler_of_owner(workload, snapshot) if workload else None
-        replicas = self.scales_to
+        replicas = self.new_replica_count
         if scaler is None or not replicas or replicas >= scaler.maximum:
             return ""
         scaler_type, scaler_name = scaler_behind(scaler)
-        name = f"{scaler_type.kind} {scope.name(f'{scaler.namespace}/{scaler_name}')}"
+        name = f"{scaler_type.kind} {scope.short_name(f'{scaler.namespace}/{scaler_name}')}"
         count = format_count(replicas, "replica")
         if replicas < scaler.minimum:
             return f"lower the minimum and the maximum of {name} to {count}"
@@ -184,7 +184,7 @@ class ScaleDown(WorkloadEdit):
     """The pods that the workload's controller deletes, as "namespace/name"."""
 
     @property
-    def scales_to(self) -> int:
+    def new_replica_count(self) -> int:
         return self.replicas
 
     @property
@@ -198,7 +198,7 @@ class ScaleDown(WorkloadEdit):
     def describe(self, scope: FixScope) -> str:
         before = self.replicas + len(self.pods)
         after = format_count(self.replicas, "replica")
-        scaling = f"scale {self.kind} {scope.name(self.workload)} from {before} to {after}"
+        scaling = f"scale {self.kind} {scope.short_name(self.workload)} from {before} to {after}"
         return self.describe_as_scaler_change(scope) or scaling
 
     @property
@@ -240,18 +240,18 @@ class RaiseQuota(KeyedEdit):
     after: int
     per_pod: int
     """How much of the resource one more pod takes."""
-    for_rollout: int = 0
+    limit_for_next_rollout: int = 0
     """The limit below which the workload's next rollout gets stuck; 0 if it needs no more."""
     rollout_of: str = ""
-    """The Deployment whose rollout needs `for_rollout`, if the workload's own needs no room."""
+    """The Deployment whose rollout needs `limit_for_next_rollout`, if the workload's own needs no room."""
 
     def with_room_for_rollout(self) -> Self:
         """Return the edit with a limit that is also enough for the workload's next rollout."""
-        return replace(self, after=max(self.after, self.for_rollout))
+        return replace(self, after=max(self.after, self.limit_for_next_rollout))
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         yield from super().rows(scope)
-        if self.for_rollout == self.after:  # the next rollout has decided the new limit
+        if self.limit_for_next_rollout == self.after:  # the next rollout has decided the new limit
             note = f"that includes quota for the next rollout of Deployment {self.rollout_of}"
             yield Row(Label.NOTE, note) if self.rollout_of else NEXT_ROLLOUT_NOTE
         workload = template_owner(scope.pod, scope.cluster.snapshot)
@@ -282,11 +282,13 @@ class RaiseQuota(KeyedEdit):
         return f"raise {self.resource} to {self.hard} in ResourceQuota {quota}"
 
     def _amounts(self, scope: FixScope) -> str:
-        before, after = scope.amounts(counted_resource(self.resource), self.before, self.after)
+        before, after = scope.format_amounts(
+            counted_resource(self.resource), self.before, self.after
+        )
         return f"from {before} to {after}"
 
     def describe(self, scope: FixScope) -> str:
-        quota = scope.name(self.quota)
+        quota = scope.short_name(self.quota)
         return f"raise {self.resource} of ResourceQuota {quota} {self._amounts(scope)}"
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
@@ -296,7 +298,7 @@ class RaiseQuota(KeyedEdit):
         if len(others) > 1:
             # With three or more limits, only the diff shows the old amounts.
             limits = [f"{edit.resource} to {edit.hard}" for edit in (self, *others)]
-        return f"raise {join_all(limits)} in ResourceQuota {scope.name(self.quota)}"
+        return f"raise {join_all(limits)} in ResourceQuota {scope.short_name(self.quota)}"
 
     def _before_and_after(self, cluster: ClusterView) -> tuple[ResourceQuota, ResourceQuota]:
         quota = cluster.snapshot.all(ResourceQuota)[self.quota]
@@ -358,7 +360,7 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
         return [replace(self, after=count) for count in counts]
 
     @property
-    def scales_to(self) -> int:
+    def new_replica_count(self) -> int:
         return self.after
 
     def message_in(self, namespace: str) -> str:

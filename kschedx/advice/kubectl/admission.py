@@ -35,7 +35,7 @@ def pod_refusal(pod: Pod, snapshot: Snapshot, source: Object | None = None) -> s
     `source` is the workload whose template the pod has; None for a pod without one.
     """
     admission = Admission(snapshot, Release())
-    accounting = Accounting.of(admission.server)
+    accounting = Accounting.of(admission.release)
     # The API server computes the priority again, and the old pod no longer counts for a quota.
     new = admit_copy(pod.with_spec(priority=None), admission, pod.metadata.uid)
     others = (
@@ -61,7 +61,7 @@ def _has_same_amounts(refusal: CreationRefusal, invalid: ResourceRefusal) -> boo
     """Return whether `refusal` is about the same request and limit of a container as `invalid`."""
     if not isinstance(refusal, ResourceRefusal):
         return False
-    if (refusal.code, refusal.about) != (invalid.code, invalid.about):
+    if (refusal.code, refusal.object_or_resource) != (invalid.code, invalid.object_or_resource):
         return False
     # Only a container that has a limit can lower its request. A missing limit is the same fault
     # with any request.

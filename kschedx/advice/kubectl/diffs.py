@@ -291,4 +291,4 @@ def source_row(source: ManagedBy) -> Row:
 
     It also says what the deploy tool does to a direct patch.
     """
-    return Row(Label.IN_GIT, f"{source.place}{source.on_patch}", without_patch=source.place)
+    return Row(Label.IN_GIT, f"{source.place}{source.on_patch}", text_without_patch=source.place)

@@ -43,7 +43,7 @@ class PoolResize(Record):
         return self.size * self.zones - self.current_nodes
 
     @property
-    def limit(self) -> int:
+    def size_as_limit(self) -> int:
         """The new size in the unit of `minimum` and `maximum`: for all zones, or for each."""
         return self.size * self.zones if self.has_total_limits else self.size
 
@@ -52,7 +52,7 @@ class PoolResize(Record):
 
         `needs_higher_minimum` says that the autoscaler adds no node for the pods in question.
         """
-        return bool(self.group) and self.limit > self.maximum and not needs_higher_minimum
+        return bool(self.group) and self.size_as_limit > self.maximum and not needs_higher_minimum
 
     @classmethod
     def of(cls, pool: Pool, more: Mapping[str, int], cluster: ClusterView) -> Self:

@@ -48,9 +48,9 @@ def scaler_edit(
     name = f"{scaler_type.kind} {scaler_name}"
     old_limits = {}
     if grows or scaler.minimum > replicas:
-        old_limits[scaler_type.minimum.removeprefix("spec.")] = scaler.minimum
+        old_limits[scaler_type.min_replicas_path.removeprefix("spec.")] = scaler.minimum
     if not grows or scaler.maximum < replicas:
-        old_limits[scaler_type.maximum.removeprefix("spec.")] = scaler.maximum
+        old_limits[scaler_type.max_replicas_path.removeprefix("spec.")] = scaler.maximum
     new_limits = dict.fromkeys(old_limits, replicas)
     diff = diff_of(name, old_limits, new_limits, "spec")
     diff_row = replace(diff.row, text=f"change {name}, as it undoes any other scaling")
@@ -59,7 +59,7 @@ def scaler_edit(
     source = managed_by(scaler, snapshot)
     rows = (source_row(source), diff_row) if source and scaler_type is HPA else (diff_row,)
     command = patch_command(scaler_type.kind, scaler.namespace, scaler_name, {"spec": new_limits})
-    return ScalerEdit(name, rows, NO_COMMAND if source and source.reverts else command)
+    return ScalerEdit(name, rows, NO_COMMAND if source and source.may_revert_patches else command)
 
 
 def lower_maximum_rows(
@@ -80,12 +80,12 @@ def lower_maximum_rows(
     from kschedx.model.cluster.workloads.scaler_measures import deciding_measure
 
     measure = deciding_measure(scaler, item, snapshot)
-    if measure is None or measure.load is None:
+    if measure is None or measure.ratio_to_target is None:
         return
     # The load is the metric's value divided by its target. The pods that stay get the load of
     # those that stop.
     ready = sum(pod.ready for pod in pods_of(snapshot, item))
-    load = round(measure.load * ready / replicas, 1)
+    load = round(measure.ratio_to_target * ready / replicas, 1)
     if load > 1:
         text = f"with the present load, its {measure.name} would be about {load:g} times the target"
         yield Row(Label.HARM, text)

@@ -55,10 +55,10 @@ class NeverPreempt(RaisePriority):
 
     @property
     def message(self) -> str:
-        return f"use {self.class_words} with preemptionPolicy {PREEMPT_NEVER}"
+        return f"use {self.class_text} with preemptionPolicy {PREEMPT_NEVER}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"give {scope.workload} a PriorityClass that does not preempt"
+        return f"give {scope.workload_text} a PriorityClass that does not preempt"
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         pod, cluster = super().apply(pod, cluster)
@@ -83,7 +83,10 @@ def propose_against_preemption(goal: GoalSearch) -> Iterator[Proposal]:
     priority = preemptors[0].view.priority
 
     # The preemptor is only edited if the user's change writes it.
-    if preemptor in world.subjects and (workload := goal.workload_after(preemptor)) is not None:
+    if (
+        preemptor in world.target_workloads
+        and (workload := goal.workload_after(preemptor)) is not None
+    ):
         if preemptor == goal.owner and isinstance(workload, Rollable):
             # The workload's new pods evict its own old pods.
             for strategy in islice(strategies_without_surge(workload), 1):
@@ -130,12 +133,12 @@ def _smaller_requests(workload: Workload, stored: Workload | None) -> Iterator[L
             cut = LowerRequest(resource, request, lower, container.name)
             if stored and old is not None:
                 had_limit = had_same_limit(container, stored.template.spec, resource)
-                cut = replace(cut, earlier=lower, had_limit=had_limit)
+                cut = replace(cut, request_before_increase=lower, had_same_limit=had_limit)
             yield cut
 
 
 REMEDY: Final = Remedy(
-    against_risk=dict.fromkeys(
+    propose_by_risk=dict.fromkeys(
         (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION), propose_against_preemption
     )
 )

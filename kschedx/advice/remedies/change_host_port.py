@@ -38,7 +38,7 @@ def _other_host_port(cause: HostPortTaken, rejection: PodAndRejectingNode) -> It
     Nothing is yielded if a pod of the same workload has taken the port, because all its pods would
     get the same new port.
     """
-    holder = rejection.cluster.find(cause.holder)
+    holder = rejection.cluster.find_pod(cause.holder)
     snapshot = rejection.cluster.snapshot
     owner = top_controller_of(rejection.pod.pod, snapshot)
     if holder is None or (owner is not None and owner == top_controller_of(holder.pod, snapshot)):
@@ -55,4 +55,4 @@ def _other_host_port(cause: HostPortTaken, rejection: PodAndRejectingNode) -> It
             return
 
 
-REMEDY: Final = Remedy(against_rejection={HostPortTaken: _for_taken_port})
+REMEDY: Final = Remedy(propose_by_rejection={HostPortTaken: _for_taken_port})

@@ -19,12 +19,12 @@ def _propose(goal: GoalSearch) -> Iterator[ProposedEdits]:
     # For a script, the search for corrections edits the commands and files themselves.
     if goal.rollout is None or goal.script is not None:
         return
-    run = goal.rollout.worst
+    run = goal.rollout.worst_run
     obstacle = run.world.cannot_start.get(run.stuck_pod.uid) if run.stuck_pod else None
     if obstacle and obstacle.intended_value:
         # Only the field's own name has to match, since a request may have the slip of its limit.
         edit = CorrectValue(obstacle.path[-1], obstacle.value, obstacle.intended_value)
-        yield ProposedEdits((edit,), is_exact=True)
+        yield ProposedEdits((edit,), has_final_amounts=True)
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.STUCK: _propose})
+REMEDY: Final = Remedy(propose_by_risk={RiskCode.STUCK: _propose})

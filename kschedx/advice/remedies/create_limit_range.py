@@ -190,7 +190,7 @@ def _reported_missing_fields(
     a saved snapshot.
     """
     failures = recorded_failures(snapshot, workload, ())
-    reports = (failure.report for failure in failures if failure.report)
+    reports = (failure.reported_message for failure in failures if failure.reported_message)
     matches = next(
         filter(None, (_MISSING_FIELD_PATTERN.findall(report.text) for report in reports)), None
     )
@@ -247,7 +247,10 @@ def _injections_of_like_workloads(pod: Pod, snapshot: Snapshot) -> Iterator[dict
         if set(mutators_of(other, snapshot)) != webhooks:
             continue
         if example := examples.of_workload(owner):
-            yield {added.container.name: added.container for added in example.mutation.injected}
+            yield {
+                added.container.name: added.container
+                for added in example.mutation.injected_containers
+            }
 
 
 def _default_amount(side: str, resource: str, lacking: Collection[Container | None]) -> str:
@@ -279,11 +282,11 @@ def _as_manual_step(edit: CreateLimitRange, container_names: list[str]) -> Manua
         f"Add a LimitRange, whose defaults also reach the injected {sidecars}",
         (edit.note,),
         command=edit.command,
-        confirm=confirm,
+        confirm_command=confirm,
         look_for=look_for,
-        looks_up=placeholders[0] if placeholders else "",
+        looked_up_placeholder=placeholders[0] if placeholders else "",
         # A controller's retries back off to at most 1,000 seconds.
-        result="the controller creates the pods at its next try, within 17m",
+        expected_result="the controller creates the pods at its next try, within 17m",
         remedy=RemedyKind.CREATE_MISSING,
         repairs_cause=True,
     )
@@ -374,8 +377,8 @@ def _required_amounts(quota_key: str, pod: Pod) -> SetResources:
 
 def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
     """Yield a LimitRange for the namespace, if a quota refuses a pod that lacks an amount."""
-    # A refusal with a `need` is about a quota that is full.
-    if not isinstance(refusal, QuotaRefusal) or refusal.need:
+    # A refusal with a `requested_amount` is about a quota that is full.
+    if not isinstance(refusal, QuotaRefusal) or refusal.requested_amount:
         return
     if set_required_amounts_edit(refusal, item, admission) is None:
         return  # for an injected container, the diagnosis offers `limit_range_step` instead
@@ -383,4 +386,4 @@ def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission)
         yield edit
 
 
-REMEDY: Final = Remedy(against_refusal=_for_refusal)
+REMEDY: Final = Remedy(propose_for_refusal=_for_refusal)

@@ -47,7 +47,7 @@ def _for_full_cluster(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]
     holds if they fill a cluster that runs on a single computer, or if the nodes are full and
     most of many replicas wait.
     """
-    if attempt.prefilter is not None:
+    if attempt.prefilter_rejection is not None:
         return  # the scheduler has rejected the pod before it looked at any node
     edit = ReduceReplicas.of(attempt.pod.pod, cluster)
     if edit is None:
@@ -136,13 +136,13 @@ def _is_above_target(edit: ReduceReplicas | ScaleDown, snapshot: Snapshot) -> bo
     """Return whether the edit lowers an autoscaler's maximum while its metric is above target."""
     workload = stored_workload(edit.owner, snapshot)
     scaler = scaler_of_owner(workload, snapshot) if workload else None
-    if scaler is None or workload is None or not 0 < edit.scales_to < scaler.maximum:
+    if scaler is None or workload is None or not 0 < edit.new_replica_count < scaler.maximum:
         return False
     from kschedx.model.cluster.workloads.scaler_measures import deciding_measure
 
     measure = deciding_measure(scaler, workload, snapshot)
-    # `load` is the metric as a multiple of its target, or None if that is unknown.
-    return measure is not None and (measure.load or 0) > 1
+    # `ratio_to_target` is the metric as a multiple of its target, or None if that is unknown.
+    return measure is not None and (measure.ratio_to_target or 0) > 1
 
 
 REMEDY: Final = Remedy(propose=_for_too_few_domains, for_unschedulable_pod=_for_full_cluster)

@@ -62,12 +62,18 @@ def _for_lacking_devices(cause: NoDevices, rejection: PodAndRejectingNode) -> It
     if not request.resource:
         for taint in sorted(taints):
             yield TolerateDeviceTaint(request.claim, request.request, Taint(*taint))
-        if request.count is not None and 0 < request.free < request.count:
-            yield RequestFewerDevices(request.claim, request.request, request.count, request.free)
+        if request.count is not None and 0 < request.free_count < request.count:
+            yield RequestFewerDevices(
+                request.claim, request.request, request.count, request.free_count
+            )
     for group in request.groups:
         holder = group.obstacle
         # Deleting a claim that no pod uses frees its devices.
-        if isinstance(holder, InUse) and not holder.pods and len(group.devices) >= request.missing:
+        if (
+            isinstance(holder, InUse)
+            and not holder.pods
+            and len(group.devices) >= request.missing_count
+        ):
             yield DeleteDeviceClaim(holder.claim)
 
 
@@ -100,8 +106,8 @@ def _for_broken_request(attempt: Attempt, cluster: ClusterView) -> Iterator[Edit
     They replace a DeviceClass that does not exist, or guard a CEL selector that reads a missing
     attribute.
     """
-    if attempt.prefilter is not None:
-        for cause in attempt.prefilter.causes:
+    if attempt.prefilter_rejection is not None:
+        for cause in attempt.prefilter_rejection.causes:
             if isinstance(cause, DEVICE_CLASS_NOT_FOUND.if_loaded):
                 from kschedx.advice.edits.devices import UseDeviceClass
 
@@ -120,7 +126,7 @@ def _for_broken_request(attempt: Attempt, cluster: ClusterView) -> Iterator[Edit
 
 REMEDY: Final = Remedy(
     for_unschedulable_pod=_for_broken_request,
-    against_rejection={
+    propose_by_rejection={
         NO_DEVICES: _for_lacking_devices,
         InsufficientResource: _for_extended_resource,
     },

@@ -27,12 +27,14 @@ _MAX_HELD_GROUPS: Final = 5
 def _for_stuck_rollout(goal: GoalSearch) -> Iterator[Proposal]:
     analysis = goal.rollout
     # If the rollout only waits for pods that are not Ready now, more room does not help.
-    if analysis is None or analysis.worst.pods_assumed_not_to_recover:
+    if analysis is None or analysis.worst_run.pods_assumed_not_to_recover:
         return
-    if analysis.new_pod is not None:
+    if analysis.blocking_new_pod is not None:
         # The competitor is a pod that another workload would create during the rollout.
-        without_new_pod = replace(analysis.worst.rollout, arrivals={})
-        yield ProposedEdits((HoldNewPods(analysis.new_pod.owner),), scenario=without_new_pod)
+        without_new_pod = replace(analysis.worst_run.rollout, extra_pods_by_trigger={})
+        yield ProposedEdits(
+            (HoldNewPods(analysis.blocking_new_pod.owner),), scenario=without_new_pod
+        )
     yield from _hold_edits(goal, analysis)
 
 
@@ -42,7 +44,7 @@ def _hold_edits(goal: GoalSearch, analysis: RolloutAnalysis) -> Iterator[Edits]:
     def trial_holding(pods: Iterable[str]) -> ProposedEdits:
         return ProposedEdits((HoldPods(tuple(pods), suggests_gate=_supports_gates(analysis)),))
 
-    held_pods = dict.fromkeys(_pending_competitors(analysis, analysis.run))  # an ordered set
+    held_pods = dict.fromkeys(_pending_competitors(analysis, analysis.run_report))  # an ordered set
     if not held_pods:
         return
     # Once these pods are held back, others may take the room. Add those too.
@@ -50,7 +52,7 @@ def _hold_edits(goal: GoalSearch, analysis: RolloutAnalysis) -> Iterator[Edits]:
         tried = goal.simulate(trial_holding(held_pods))
         if tried.reaches_goal or tried.rollout is None:
             break
-        held_pods |= dict.fromkeys(_pending_competitors(analysis, tried.rollout.run))
+        held_pods |= dict.fromkeys(_pending_competitors(analysis, tried.rollout.run_report))
     # Release each pod again if the rollout does just as well without holding it.
     for pod in list(held_pods):
         others = [other for other in held_pods if other != pod]
@@ -75,9 +77,9 @@ def _pending_competitors(analysis: RolloutAnalysis, run: RolloutRun) -> tuple[st
 def _supports_gates(analysis: RolloutAnalysis) -> bool:
     """Return whether the rollout's scheduler would hold back a pod that has a scheduling gate."""
     gated = analysis.pod.with_spec(scheduling_gates=(PodSchedulingGate("example.com/wait"),))
-    scheduler = analysis.worst.world.scheduler
+    scheduler = analysis.worst_run.world.scheduler
     cluster = analysis.cluster
-    return scheduler.hold_verdict(cluster.view(gated), cluster) is not None
+    return scheduler.pre_enqueue_rejection(cluster.view(gated), cluster) is not None
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.STUCK: _for_stuck_rollout})
+REMEDY: Final = Remedy(propose_by_risk={RiskCode.STUCK: _for_stuck_rollout})

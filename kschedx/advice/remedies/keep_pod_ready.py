@@ -51,7 +51,7 @@ class SpreadReplicas(PodEdit):
 
     def describe(self, scope: FixScope) -> str:
         domains = "zones" if self.topology_key == ZONE else "nodes"
-        return f"spread the pods of {scope.workload} over the {domains}"
+        return f"spread the pods of {scope.workload_text} over the {domains}"
 
     def relies_on(self, other: Edit) -> bool:
         # One pod cannot be spread. The rollout may still move it out of harm's way, by chance.
@@ -111,7 +111,7 @@ class AddReplica(AddReplicaForDrain):
 
     @property
     def message(self) -> str:
-        return f"scale {self.kind} {self.workload} from {self.before} to {self.replicas} replicas"
+        return f"scale {self.kind} {self.workload} from {self.replicas_before} to {self.replicas} replicas"
 
     def describe(self, scope: FixScope) -> str:
         return self.message
@@ -138,13 +138,13 @@ def _propose_for_outage(goal: GoalSearch) -> Iterator[Edits]:
     world = goal.run.world
     if not isinstance(workload, Rollable):
         return
-    # `members` marks the custom resource of an operator, and `one_per_node` a DaemonSet.
-    if workload.members or workload.one_per_node or not workload.selector:
+    # `direct_pod_owners` marks the custom resource of an operator, and `one_per_node` a DaemonSet.
+    if workload.direct_pod_owners or workload.one_per_node or not workload.selector:
         return
     key = key_of(workload)
     labels = tuple(sorted(workload.selector.match_labels.items()))
     is_deployment = workload.uses_replica_sets and not is_custom_workload(workload.kind)
-    if goal.owner in world.subjects:  # the change edits this workload itself
+    if goal.owner in world.target_workloads:  # the change edits this workload itself
         if is_deployment:
             yield (StartNewPodsFirst(key, max_surge=1, max_unavailable=0),)
         return
@@ -160,13 +160,15 @@ def _propose_for_outage(goal: GoalSearch) -> Iterator[Edits]:
         spread_edits = (spread,)
 
     if is_deployment and nodes:
-        yield (RestartElsewhere(workload.kind, key, nodes=nodes),)
+        yield (RestartElsewhere(workload.kind, key, nodes_to_cordon=nodes),)
     if workload.replicas > 1:
         yield budget_edits
         yield spread_edits
     # A workload with several replicas gets one more only if no fix has worked so far.
     if is_deployment and (workload.replicas == 1 or not goal.working_fixes):
-        add = AddReplica(workload.kind, key, workload.replicas, workload.replicas + 1, nodes=nodes)
+        add = AddReplica(
+            workload.kind, key, workload.replicas, workload.replicas + 1, nodes_to_cordon=nodes
+        )
         # If no node can be cordoned first, only a spread rule keeps the replicas apart.
         yield (add,) if nodes else (*spread_edits, add, *budget_edits)
 
@@ -200,4 +202,4 @@ def _missing_budget(goal: GoalSearch, key: str, labels: tuple[tuple[str, str], .
     return ()
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.OUTAGE: _propose_for_outage})
+REMEDY: Final = Remedy(propose_by_risk={RiskCode.OUTAGE: _propose_for_outage})

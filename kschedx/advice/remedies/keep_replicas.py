@@ -52,13 +52,15 @@ def _is_set_by_manifest(owner: Owner, script: SimulatedScript | None) -> bool:
     """Return whether a command other than kubectl scale or patch changes the workload."""
     if not script:
         return False
-    verbs = (end.command.verb for end in script.ends if owner in end.subjects)
+    verbs = (end.command.verb for end in script.command_ends if owner in end.changed_workloads)
     return any(verb not in ("scale", "patch") for verb in verbs)
 
 
 def _lacks_replicas(owner: Owner, script: SimulatedScript) -> bool:
     """Return whether the script writes a manifest of the workload without `spec.replicas`."""
-    written_objects = (write.named for end in script.ends for write in end.request.writes)
+    written_objects = (
+        write.requested_object for end in script.command_ends for write in end.request.writes
+    )
     return any(
         written
         and written.manifest
@@ -69,5 +71,7 @@ def _lacks_replicas(owner: Owner, script: SimulatedScript) -> bool:
 
 
 REMEDY: Final = Remedy(
-    against_risk=dict.fromkeys((RiskCode.REMOVED, RiskCode.UNDONE), _propose_for_changed_replicas)
+    propose_by_risk=dict.fromkeys(
+        (RiskCode.REMOVED, RiskCode.UNDONE), _propose_for_changed_replicas
+    )
 )

@@ -114,20 +114,20 @@ def _label_for_all_waiting_pods(search: RemedySearch) -> Iterator[Proposal]:
     harm than the fix that it replaces.
     """
     evidence = search.problem.evidence
-    if evidence is None or search.outcomes is None or search.problem.ends_by_waiting:
+    if evidence is None or search.outcome_simulator is None or search.problem.ends_by_waiting:
         return
     for fix in list(search.fixes):
         edit = fix.edits[0]
         if not isinstance(edit, LabelNode) or len(fix.edits) != 1:
             continue
         # A fix with a `source_step` carries out a step of the diagnosis, and is left as it is.
-        if not fix.solves_problem or fix.source_step or fix.veto:
+        if not fix.solves_problem or fix.source_step or fix.reason_to_avoid:
             continue
         edits = labels_for_all_waiting_pods(edit, evidence.pod, evidence.cluster, search.scheduler)
         if not edits or not all(map(search.can_make, edits)):
             continue
-        fix_for_all = search.tested(Fix(edits))
-        if fix_for_all.solves_problem and fix_for_all.losses() <= fix.losses():
+        fix_for_all = search.simulate_fix(Fix(edits))
+        if fix_for_all.solves_problem and fix_for_all.count_losses() <= fix.count_losses():
             search.withdraw(fix)
             yield fix_for_all
 
@@ -170,7 +170,7 @@ def _lets_pod_onto_node(
 ) -> bool:
     """Return whether the pod fits the node once it has the label, and the label does no harm."""
     after = edit.apply_to_cluster(cluster)
-    fits = edit.node in scheduler.place(after.view(pod), after).feasible
+    fits = edit.node in scheduler.place(after.view(pod), after).feasible_nodes
     return fits and not forbidden_reason((edit,), pod, cluster)
 
 
@@ -192,7 +192,7 @@ def copies_label_for_new_selector(candidate: Fix, problem: Problem) -> bool:
         if isinstance(edit, LabelNode):
             added_labels.add((edit.key, edit.value))
         elif isinstance(edit, AddNode):
-            added_labels.update(edit.labels)
+            added_labels.update(edit.changed_labels)
     new_labels = added_labels - problem.earlier_template.spec.node_selector.items()
     nodes = problem.cluster.nodes.values()
     return any(node.labels.get(key) == value for key, value in new_labels for node in nodes)
@@ -200,7 +200,7 @@ def copies_label_for_new_selector(candidate: Fix, problem: Problem) -> bool:
 
 REMEDY: Final = Remedy(
     revise=_label_for_all_waiting_pods,
-    against_rejection={
+    propose_by_rejection={
         NodeAffinityMismatch: _label_for_selector,
         SpreadLabelMissing: _label_for_topology_key,
         AffinityLabelMissing: _label_for_topology_key,

@@ -9,7 +9,7 @@ keep what the workload ran with.
 `put_back.py` proposes the request from before a change, `smaller_increase.py` a part of that
 change, and `lower_idle_request` a cut that the measured use justifies.
 
-A quota's refusal has a `need`, the amount that one pod takes, only if the quota is full. Otherwise
+A quota's refusal has a `requested_amount`, the amount that one pod takes, only if the quota is full. Otherwise
 the pod lacks a required field.
 """
 
@@ -91,7 +91,7 @@ def _cuts_for_full_node(
     edits_of_whole_pod = (
         InitStepsFirst.of(pod),
         LowerPodRequest.of(pod, cause.resource, free, cluster),
-        LowerOverhead.of(pod, cause.resource, cause.short_by() or 0),
+        LowerOverhead.of(pod, cause.resource, cause.missing_amount() or 0),
     )
     yield from filter(None, edits_of_whole_pod)
     if free <= 0:
@@ -152,7 +152,7 @@ def _cut_for_refusal(
     refusal: CreationRefusal, workload: Workload, admission: Admission
 ) -> Iterator[Edit]:
     """Yield the cut with which the pods fit into a quota, or below the maximum of a LimitRange."""
-    if isinstance(refusal, QuotaRefusal) and refusal.need:
+    if isinstance(refusal, QuotaRefusal) and refusal.requested_amount:
         if cut := lower_request_for_quota(
             refusal, workload, admission, max_pods_in_rollout(workload, admission)
         ):
@@ -209,7 +209,7 @@ def _match_running_pods(cut: LowerRequest, pods: Sequence[Pod]) -> LowerRequest:
                 requests.append(_container_request(container, cut.resource))
     highest_request = max(requests, default=0)
     if 0 < highest_request <= cut.after:
-        return replace(cut, after=highest_request, precedent="its running pods request")
+        return replace(cut, after=highest_request, precedent_clause="its running pods request")
     return cut
 
 
@@ -231,7 +231,7 @@ def lower_request_for_quota(
 
     # The new pods replace the workload's present ones, so the share of those counts as free.
     pods = active_pods(pods_of(snapshot, workload))
-    views = (PodView.of(pod, Accounting.of(admission.server)) for pod in pods)
+    views = (PodView.of(pod, Accounting.of(admission.release)) for pod in pods)
     quota = snapshot.all(ResourceQuota)[refusal.quota]
     hard = unbounded_amount(resource, quota.spec.hard[refusal.resource])
     # A refusal from a simulated rollout no longer counts the old pods that have stopped by then.
@@ -246,7 +246,7 @@ def lower_request_for_quota(
     if any(_container_request(container, resource) > room_per_pod for container in init_containers):
         return None
 
-    needed_by_rest_of_pod = refusal.need - before
+    needed_by_rest_of_pod = refusal.requested_amount - before
     room_for_container = room_per_pod - needed_by_rest_of_pod
     is_default = _has_default_request(workload, container_name, resource)
     for after in lower_request_amounts(resource, before):
@@ -275,7 +275,7 @@ def lower_request_without_surge(
     pod stop, which frees more of the quota than the next new pod needs. The result is empty if a
     lower request cannot help.
     """
-    if not isinstance(refusal, QuotaRefusal) or not refusal.need:
+    if not isinstance(refusal, QuotaRefusal) or not refusal.requested_amount:
         return ()
     if not isinstance(workload, Deployment):
         return ()
@@ -329,7 +329,7 @@ def cuts_request_that_can_be_met(candidate: Fix, problem: Problem, others: Seque
     for edit in candidate.edits:
         if not isinstance(edit, LowerAmount) or edit.remedy is not RemedyKind.REQUEST_MUCH_LOWER:
             continue
-        if isinstance(edit, LowerRequest) and edit.is_unused:
+        if isinstance(edit, LowerRequest) and edit.is_backed_by_usage:
             continue
         if edit.resource not in too_large_for_any_node and not _keeps_earlier_request(edit, edited):
             return True
@@ -377,8 +377,8 @@ def cuts_request_in_use(candidate: Fix, problem: Problem) -> bool:
         # own workload had needs no more evidence.
         if isinstance(cut, CapRequest) or (is_own_cut and _keeps_earlier_request(cut, problem)):
             continue
-        # `least_request` is the lowest request that the measured use justifies.
-        if use.is_autoscaled or cut.after < use.least_request:
+        # `lowest_safe_request` is the lowest request that the measured use justifies.
+        if use.is_autoscaled or cut.after < use.lowest_safe_request:
             return True
     return False
 
@@ -429,5 +429,6 @@ def _keeps_earlier_request(edit: LowerAmount, problem: Problem) -> bool:
 
 
 REMEDY: Final = Remedy(
-    against_rejection={InsufficientResource: _cuts_for_full_node}, against_refusal=_cut_for_refusal
+    propose_by_rejection={InsufficientResource: _cuts_for_full_node},
+    propose_for_refusal=_cut_for_refusal,
 )

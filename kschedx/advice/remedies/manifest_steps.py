@@ -73,7 +73,9 @@ def manual_fixes(action: str, result: str, *notes: Row, diff: Diff | None = None
 
     `action` tells the user what to do, and `result` says what that achieves.
     """
-    step = ManualStep(action, notes, result=result, diff=diff, remedy=RemedyKind.CORRECT_VALUE)
+    step = ManualStep(
+        action, notes, expected_result=result, diff=diff, remedy=RemedyKind.CORRECT_VALUE
+    )
     return (Fix.of_manual_step(step),)
 
 
@@ -129,7 +131,7 @@ def _share_claim(facts: ClaimUsedTwice, _: ObjectName) -> tuple[Fix, ...]:
 def _allow_one_eviction(facts: BudgetNeverAllows, _: ObjectName) -> tuple[Fix, ...]:
     instead = " instead of minAvailable" if facts.budget.spec.max_unavailable is None else ""
     notes = []
-    if facts.pods == 1:
+    if facts.pod_count == 1:
         notes.append(
             Row(Label.HARM, "a drain then causes downtime, unless you add a second replica")
         )
@@ -191,12 +193,13 @@ def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Fix, ...]:
     if facts.tool is UNKNOWN_TOOL:
         # No tool honours the annotation of another, so the user must choose.
         notes = (
-            Row(Label.NOTE, f"for {tool.name}: {tool.keep[0]}") for tool in (HELM, ARGO_CD, FLUX)
+            Row(Label.NOTE, f"for {tool.name}: {tool.keep_options[0]}")
+            for tool in (HELM, ARGO_CD, FLUX)
         )
         return manual_fixes(f"{action} for the tool that deploys it", result, *notes)
-    annotation = facts.tool.keep[0]
+    annotation = facts.tool.keep_options[0]
     key = annotation.key
-    value = annotation.word
+    value = annotation.enabling_value
     diff = diff_of(f"{name.kind} {name.name}", {}, {key: value}, "metadata.annotations")
     return manual_fixes(f"{action} with {key}={value}", result, diff=diff)
 
@@ -214,17 +217,17 @@ def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Fix, ...
     claims = noun_and_names("claim", [claim.name for claim in facts.unreached])
     owner_reference = f"the owner reference of the {claims}"
     remove_owners = {"metadata": {"ownerReferences": None}}
-    commands = [patch_command(*claim.parts, remove_owners) for claim in facts.unreached]
+    commands = [patch_command(*claim.as_tuple, remove_owners) for claim in facts.unreached]
     if facts.policy:  # "whenDeleted" or "whenScaled"; empty if no policy has to change
         retain = {"spec": {"persistentVolumeClaimRetentionPolicy": {facts.policy: "Retain"}}}
-        commands.insert(0, patch_command(*name.parts, retain))
+        commands.insert(0, patch_command(*name.as_tuple, retain))
     step = ManualStep(
         f"{action}, and remove {owner_reference}"
         if facts.policy
         else f"Remove {owner_reference} first",
         (Row(Label.NOTE, facts.why_unreached),),
         command=join_commands(commands),
-        result=result,
+        expected_result=result,
         diff=diff if facts.policy else None,
         remedy=RemedyKind.CORRECT_VALUE,
     )
@@ -243,8 +246,8 @@ def _select_all_revisions(facts: SelectsOldRevision, name: ObjectName) -> tuple[
     patch = {"spec": {"selector": {facts.key: None}}}
     step = ManualStep(
         f"Remove {facts.key} from the selector of {facts.service}, before the change",
-        command=patch_command(*facts.service.parts, patch),
-        result="it leads to the old and the new pods",
+        command=patch_command(*facts.service.as_tuple, patch),
+        expected_result="it leads to the old and the new pods",
         remedy=RemedyKind.CREATE_MISSING,
     )
     return (Fix.of_manual_step(step),)
@@ -259,9 +262,9 @@ def _point_service_at_new_pods(facts: ServiceLeftBehind, name: ObjectName) -> tu
         f"Set {field} of {facts.object} to {facts.value}, right after the change",
         (Row(Label.HARM, "until then, it leads to no new pod, and afterwards to no old one"),),
         command=patch_command(
-            *facts.object.parts, [{"op": "replace", "path": facts.pointer, "value": facts.value}]
+            *facts.object.as_tuple, [{"op": "replace", "path": facts.pointer, "value": facts.value}]
         ),
-        result="it leads to the new pods",
+        expected_result="it leads to the new pods",
         remedy=RemedyKind.CREATE_MISSING,
     )
     return (Fix.of_manual_step(step),)
@@ -278,12 +281,12 @@ def step_against_replicas_reset(reset: ReplicasReset) -> ManualStep:
                 command=forget_replicas_command(
                     workload.kind_name, workload.namespace, workload.name
                 ),
-                result=_AUTOSCALER_KEEPS_REPLICAS,
+                expected_result=_AUTOSCALER_KEEPS_REPLICAS,
                 remedy=RemedyKind.CORRECT_VALUE,
             )
         return ManualStep(
             "Apply this change when the load is low",
-            result="fewer pods are missed",
+            expected_result="fewer pods are missed",
             remedy=RemedyKind.STRATEGY,
         )
 
@@ -295,7 +298,7 @@ def step_against_replicas_reset(reset: ReplicasReset) -> ManualStep:
     return ManualStep(
         "Remove replicas from the manifest",
         notes,
-        result=_AUTOSCALER_KEEPS_REPLICAS,
+        expected_result=_AUTOSCALER_KEEPS_REPLICAS,
         diff=diff,
         remedy=RemedyKind.CORRECT_VALUE,
     )
@@ -303,10 +306,10 @@ def step_against_replicas_reset(reset: ReplicasReset) -> ManualStep:
 
 def _avoid_conflict(facts: ApplyConflict, name: ObjectName) -> tuple[Fix, ...]:
     """Return the fix for a server-side apply that conflicts with another field manager."""
-    names = join_names([f"spec.{field}" for field in facts.target.overwrites])
+    names = join_names([f"spec.{field}" for field in facts.target.overwritten_fields])
     notes = []
     scaling = facts.target.scaling
-    if scaling and scaling.drops:
+    if scaling and scaling.lowers_replicas:
         notes.append(Row(Label.HARM, f"if you overwrite it, {scaling.describe_drop(name)}"))
     action = f"Leave {names} out of the manifest, or overwrite it with --force-conflicts"
     return manual_fixes(action, "the apply has no conflict", *notes)

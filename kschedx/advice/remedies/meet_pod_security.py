@@ -59,7 +59,7 @@ class CompleteSecurityContext(UnreadFieldEdit):
         return f"set {names} in securityContext"
 
     def describe(self, scope: FixScope) -> str:
-        return f"set the missing securityContext fields in {scope.workload}"
+        return f"set the missing securityContext fields in {scope.workload_text}"
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         if "root-unset" in self.rules:
@@ -104,14 +104,14 @@ def _edits_for_refusal(
     """Yield the edit that adds the missing fields, or one that lowers the namespace's level."""
     if not isinstance(refusal, SecurityRefusal):
         return
-    only_lacks_fields = all(rule.is_required for rule in refusal.rules)
+    only_lacks_fields = all(rule.is_required for rule in refusal.violated_rules)
     if only_lacks_fields:
         # A Windows pod must not set these fields, and a seccomp annotation must agree with them.
         if refusal.traits.isdisjoint({("windows", ""), ("own-seccomp", "")}):
-            missing = tuple(rule.code for rule in refusal.rules)
+            missing = tuple(rule.code for rule in refusal.violated_rules)
             yield CompleteSecurityContext(refusal.traits, missing)
     elif admission.snapshot.get(Namespace, workload.namespace):
         yield LowerSecurityLevel(workload.namespace, refusal.accepting_level)
 
 
-REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)
+REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)

@@ -71,9 +71,9 @@ def _provide_missing_claims(attempt: Attempt, cluster: ClusterView) -> Iterator[
     Each edit provides the claim with a StorageClass that uses WaitForFirstConsumer.
     """
     # The scheduler finds both problems in its PreFilter phase, before it looks at any node.
-    if attempt.prefilter is None:
+    if attempt.prefilter_rejection is None:
         return
-    for cause in attempt.prefilter.causes:
+    for cause in attempt.prefilter_rejection.causes:
         if isinstance(cause, ClaimNotBound):
             claim = cluster.snapshot.all(PersistentVolumeClaim)[cause.claim]
             if cause.volume or cause.class_exists or not can_be_provisioned(claim):
@@ -125,7 +125,7 @@ def _forget_deleted_node(
 
 REMEDY: Final = Remedy(
     for_unschedulable_pod=_provide_missing_claims,
-    against_rejection={
+    propose_by_rejection={
         VolumeOutOfReach: _recreate_unreachable_claim,
         ProvisionedElsewhere: _forget_deleted_node,
     },

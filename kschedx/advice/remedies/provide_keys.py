@@ -37,21 +37,21 @@ def provide_missing_keys(goal: GoalSearch) -> Iterator[ProposedEdits]:
         before = dict(edit_by_object)
         tried = goal.simulate(ProposedEdits(tuple(edit_by_object.values())))
         for source, obstacle in _start_obstacles(tried):
-            if not (obstacle.is_certain and obstacle.requirement):
+            if not (obstacle.is_certain and obstacle.missing_object):
                 continue
-            if obstacle.keys and obstacle.keys.is_immutable:
+            if obstacle.key_mismatch and obstacle.key_mismatch.is_immutable:
                 return  # `suggest_new_object` has the advice for that
-            missing = obstacle.requirement
+            missing = obstacle.missing_object
             address = (missing.kind, source.namespace, missing.name)
             exists = bool(missing.key)  # a key is reported only for an object that exists
-            is_in_change = exists and address in goal.run.world.snapshot.rewritten
+            is_in_change = exists and address in goal.run.world.snapshot.written_configs
             first_edit = ProvideKeys(*address, (), exists=exists, is_in_change=is_in_change)
             edit = edit_by_object.get(address, first_edit)
             keys = {*edit.keys, *keys_needed(missing, source, tried.run.world.snapshot)}
             edit_by_object[address] = replace(edit, keys=tuple(sorted(keys)))
         if edit_by_object == before:
             break
-    yield ProposedEdits(tuple(edit_by_object.values()), is_exact=True)
+    yield ProposedEdits(tuple(edit_by_object.values()), has_final_amounts=True)
 
 
 def _start_obstacles(tried: SimulatedEdits) -> Iterator[tuple[Object, StartObstacle]]:
@@ -76,7 +76,7 @@ def suggest_existing_keys(keys: KeyMismatch | None) -> Iterator[ManualStep]:
         yield ManualStep(
             f"Replace {join_all(keys.lacking)} with {noun} that {keys.source} has "
             f"({join_few_names(keys.unused)}), if that was meant",
-            result="the pod starts",
+            expected_result="the pod starts",
             remedy=RemedyKind.CORRECT_VALUE,
             is_guess=True,
         )
@@ -90,7 +90,7 @@ def suggest_new_object(keys: KeyMismatch | None) -> Iterator[ManualStep]:
             f"Create a copy of {source} that has the {noun_and_names('key', keys.lacking)}, "
             "and let the pods use the copy",
             (Row(Label.NOTE, f"{source} is immutable, so it cannot get another key"),),
-            result="the pod starts",
+            expected_result="the pod starts",
             remedy=RemedyKind.CREATE_MISSING,
         )
 
@@ -104,14 +104,14 @@ def steps_for_missing_keys(keys: KeyMismatch, namespace: str) -> Iterator[Manual
     edit = ProvideKeys(keys.source.kind, namespace, keys.source.name, keys.lacking, exists=True)
     step = ManualStep(
         capitalized(edit.message),
-        result="the pod starts",
+        expected_result="the pod starts",
         remedy=RemedyKind.CREATE_MISSING,
         is_guess=True,
     )
     if keys.controller:  # a controller, such as that of an ExternalSecret, would undo a patch
         yield replace(step, action=f"{step.action}, through {keys.controller}")
     else:
-        yield step.after(FILL_IN_VALUES.wait, edit.command)
+        yield step.with_command_after(FILL_IN_VALUES.wait, edit.command)
 
 
 def step_for_key_in_change(missing: RequiredObject, namespace: str) -> ManualStep:
@@ -119,10 +119,12 @@ def step_for_key_in_change(missing: RequiredObject, namespace: str) -> ManualSte
     keys = (missing.key,)
     edit = ProvideKeys(missing.kind, namespace, missing.name, keys, exists=True, is_in_change=True)
     return ManualStep(
-        capitalized(edit.message), result="the pod starts", remedy=RemedyKind.CREATE_MISSING
+        capitalized(edit.message),
+        expected_result="the pod starts",
+        remedy=RemedyKind.CREATE_MISSING,
     )
 
 
 REMEDY: Final = Remedy(
-    against_risk=dict.fromkeys((RiskCode.STUCK, RiskCode.NO_RESTART), provide_missing_keys)
+    propose_by_risk=dict.fromkeys((RiskCode.STUCK, RiskCode.NO_RESTART), provide_missing_keys)
 )

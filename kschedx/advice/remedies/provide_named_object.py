@@ -82,7 +82,7 @@ class RemovePriorityClass(PodEdit):
     proviso: ClassVar[str] = "if the default priority will do"
 
     def describe(self, scope: FixScope) -> str:
-        return f"{self.message} from {scope.workload}"
+        return f"{self.message} from {scope.workload_text}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(priority_class_name="")
@@ -91,15 +91,17 @@ class RemovePriorityClass(PodEdit):
 def _edits_for_missing_object(
     refusal: CreationRefusal, _: Workload, admission: Admission
 ) -> Iterator[Edit]:
-    if refusal.code == NO_SERVICE_ACCOUNT and refusal.name:
-        yield CreateServiceAccount(refusal.name)
+    if refusal.code == NO_SERVICE_ACCOUNT and refusal.object_name:
+        yield CreateServiceAccount(refusal.object_name)
     elif refusal.code == "priority-class-missing":
         # Pods that were created before the class was deleted still have its value.
         specs = (stored.spec for stored in admission.snapshot.all(Pod).values())
-        values = (spec.priority for spec in specs if spec.priority_class_name == refusal.name)
+        values = (
+            spec.priority for spec in specs if spec.priority_class_name == refusal.object_name
+        )
         if (value := next(values, None)) is not None:
-            yield CreatePriorityClass(refusal.name, value)
+            yield CreatePriorityClass(refusal.object_name, value)
         yield RemovePriorityClass()
 
 
-REMEDY: Final = Remedy(against_refusal=_edits_for_missing_object)
+REMEDY: Final = Remedy(propose_for_refusal=_edits_for_missing_object)

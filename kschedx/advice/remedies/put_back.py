@@ -74,7 +74,7 @@ class PutFieldsBack(PodEdit):
         return f"put back the earlier {self._yaml_names}"
 
     def describe(self, scope: FixScope) -> str:
-        return f"put back the earlier {self._yaml_names} of {scope.workload}"
+        return f"put back the earlier {self._yaml_names} of {scope.workload_text}"
 
     @property
     def _yaml_names(self) -> str:
@@ -101,27 +101,31 @@ def put_culprits_back(investigation: "Investigation") -> PutPartsBack | None:
     if edit is None or len(obstacles) > 1:
         return edit
     is_of_volumes = all(part.volume for part in edit.parts)
-    return edit if is_of_volumes and not isinstance(edit.change.item, Rollable) else None
+    return edit if is_of_volumes and not isinstance(edit.change.workload, Rollable) else None
 
 
 def put_later_culprits_back(investigation: "Investigation") -> PutPartsBack | None:
     """Return the edit for the later obstacles, if only the first is not the template's fault."""
     obstacles = investigation.obstacles
-    return _put_back(obstacles[1:], investigation) if obstacles and not obstacles[0].parts else None
+    return (
+        _put_back(obstacles[1:], investigation)
+        if obstacles and not obstacles[0].blamed_template_parts
+        else None
+    )
 
 
 def _put_back(
     obstacles: Sequence[PodObstacle], investigation: "Investigation"
 ) -> PutPartsBack | None:
     """Return the edit against these obstacles, unless the pods need more than it would leave."""
-    if not (obstacles and obstacles[0].parts):
+    if not (obstacles and obstacles[0].blamed_template_parts):
         return None
     evidence = investigation.evidence
     edit = PutPartsBack.of(obstacles, investigation.obstacle_search.change)
     if edit is None:
         return None
-    item = edit.change.item
-    earlier = edit.change.item_without(edit.parts).template.spec
+    item = edit.change.workload
+    earlier = edit.change.workload_without(edit.parts).template.spec
     cuts = cuts_back_to(item.template.spec, earlier, evidence.pod, evidence.snapshot)
     is_too_low = any(
         is_earlier_request_too_low(cut, evidence.pod, evidence.cluster) for cut in cuts
@@ -133,7 +137,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield an edit that restores each changed field by itself, and then all of them together."""
     investigation = search.problem.investigation
     if investigation and (edit := put_culprits_back(investigation)):
-        yield ProposedEdits((edit,), is_exact=True)
+        yield ProposedEdits((edit,), has_final_amounts=True)
         if any(fix.solves_problem and fix.edits == (edit,) for fix in search.fixes):
             return
     workload = search.problem.workload
@@ -166,10 +170,10 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
         if template in templates_of_diagnosis:
             return  # the diagnosis proposes the same template, with a more specific description
         # If the edits undo the whole change, the user can as well roll it back, or not make it.
-        # `is_foreseen` means that the change is only planned.
-        can_drop_change = search.problem.is_foreseen or isinstance(workload, Rollable)
+        # `is_predicted` means that the change is only planned.
+        can_drop_change = search.problem.is_predicted or isinstance(workload, Rollable)
         if not (can_drop_change and template == _normalize(earlier)):
-            yield ProposedEdits(edits, is_exact=True)
+            yield ProposedEdits(edits, has_final_amounts=True)
         # By now the caller has simulated the proposal. If it worked, it is among the fixes.
         if any(fix.solves_problem and fix.edits == edits for fix in search.fixes):
             return
@@ -198,10 +202,10 @@ def cuts_back_to(
                 now,
                 before,
                 container.name,
-                precedent="it requested before the change",
-                followers=init_containers_following(pod, container.name, snapshot),
+                precedent_clause="it requested before the change",
+                copying_init_containers=init_containers_following(pod, container.name, snapshot),
                 keeps_limit=bool(operator_of_pod(pod, snapshot)),
-                had_limit=had_same_limit(container, earlier, resource),
+                had_same_limit=had_same_limit(container, earlier, resource),
             )
 
 

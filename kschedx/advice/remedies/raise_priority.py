@@ -5,7 +5,7 @@ preempt`, if a DaemonSet's pod lacks room, if another pod took this pod's place,
 the pod to its nodes and its own change is not to blame. The first three functions propose
 priorities. The others are the tests by which `advice/rules.py` holds such a fix back.
 
-A problem `is_foreseen` if a planned change would cause it. `asked_priority` is set only for
+A problem `is_predicted` if a planned change would cause it. `asked_priority` is set only for
 `kschedx preempt`. An edit's `priority_class` is empty if the class has to be created.
 """
 
@@ -48,8 +48,8 @@ def _outrank_running_pods(attempt: Attempt, cluster: ClusterView) -> Iterator[Ed
     If the highest does not help, none does. The result is empty if the pod preempts already, or if
     the scheduler rejects it before it looks at any node.
     """
-    is_preempting = attempt.preemption is not None and bool(attempt.preemption.nominated)
-    if attempt.prefilter is not None or is_preempting:
+    is_preempting = attempt.preemption is not None and bool(attempt.preemption.nominatable_nodes)
+    if attempt.prefilter_rejection is not None or is_preempting:
         return iter(())
     pod = attempt.pod
     priorities = higher_priorities(pod, cluster, cluster.nodes)
@@ -73,16 +73,16 @@ def _outrank_competitors(search: RemedySearch) -> Iterator[Proposal]:
     the place next.
     """
     takers = pods_in_its_place(search.problem)
-    if not (takers and search.problem.is_foreseen):
+    if not (takers and search.problem.is_predicted):
         return
     cluster = search.cluster
-    nodes = TargetPools(search.pod, cluster).open_nodes
+    nodes = TargetPools(search.pod, cluster).allowed_nodes
     own_workload = top_workload(search.pod, cluster.snapshot)
     competitors = []
     for waiting in cluster.waiting.values():
         if top_workload(waiting.pod, cluster.snapshot) == own_workload:
             continue
-        if not nodes.isdisjoint(TargetPools(waiting.pod, cluster).open_nodes):
+        if not nodes.isdisjoint(TargetPools(waiting.pod, cluster).allowed_nodes):
             competitors.append(waiting.pod)
     highest = max(pod.priority for pod in (*takers, *competitors))
 
@@ -103,17 +103,23 @@ def _use_diagnosed_priority(search: RemedySearch) -> Iterator[Proposal]:
     """
     investigation = search.problem.investigation
     if (
-        search.problem.is_foreseen
+        search.problem.is_predicted
         or search.problem.ends_by_waiting
         or search.problem.asked_priority
     ):
         return
-    if investigation is None or search.outcomes is None or investigation.helpful_priority is None:
+    if (
+        investigation is None
+        or search.outcome_simulator is None
+        or investigation.helpful_priority is None
+    ):
         return
     priority, preemption = investigation.helpful_priority
     edit = priority_edit(priority, search.pod)
     victims = tuple(victim.key for victim in preemption.victims if not victim.terminating)
-    fix = Fix((edit,), trial=Trial(Proof.UNCERTAIN, nodes=(preemption.node,), price=Price(victims)))
+    fix = Fix(
+        (edit,), trial=Trial(Proof.UNCERTAIN, best_nodes=(preemption.node,), price=Price(victims))
+    )
     if not victims or any(known.edits == fix.edits for known in search.fixes):
         return
     if not search.review.is_worth_simulating(fix, with_details=False):
@@ -126,10 +132,10 @@ def _use_diagnosed_priority(search: RemedySearch) -> Iterator[Proposal]:
         or investigation.displacement is not None
     ):
         with less_extra_work():
-            fix = search.tested(fix)
+            fix = search.simulate_fix(fix)
     failed_outcome = None if fix.solves_problem else fix.outcome
     if failed_outcome is not None and (
-        failed_outcome.replaces_pods or not failed_outcome.best.placed
+        failed_outcome.replaces_pods or not failed_outcome.best_case.placed
     ):
         # The rollout that the edit starts would get stuck, or no pod would get a node.
         search.review.reject(fix, DOES_NOT_HELP)
@@ -176,7 +182,9 @@ def outbids_class_of_victims(candidate: Fix, problem: Problem) -> bool:
     displacement = problem.culprit.displacement if problem.culprit else None
     if displacement is not None and displacement.change.code is ChangeCode.PREEMPTED:
         return False
-    victims = (view.pod for view in map(problem.cluster.find, candidate.trial.evicts) if view)
+    victims = (
+        view.pod for view in map(problem.cluster.find_pod, candidate.trial.evicted_pods) if view
+    )
     equal_or_higher = [pod for pod in victims if pod.priority >= problem.pod.priority]
     return any(
         isinstance(edit, RaisePriority) and outbids(edit, equal_or_higher)
@@ -186,7 +194,9 @@ def outbids_class_of_victims(candidate: Fix, problem: Problem) -> bool:
 
 def _is_own_fault(problem: Problem) -> bool:
     """Return whether the workload's own change is to blame, or will raise a request."""
-    return (problem.culprit is not None and problem.culprit.is_own) or _will_raise_request(problem)
+    return (
+        problem.culprit is not None and problem.culprit.includes_own_workload
+    ) or _will_raise_request(problem)
 
 
 def _will_raise_request(problem: Problem) -> bool:

@@ -38,8 +38,8 @@ from kschedx.model.snapshot.snapshot import key_of
 def _edits_for_refusal(
     refusal: CreationRefusal, workload: Workload, admission: Admission
 ) -> Iterator[Edit]:
-    # A `need` of 0 means that the pod omits a request or limit, which no higher quota mends.
-    if isinstance(refusal, QuotaRefusal) and refusal.need:
+    # A `requested_amount` of 0 means that the pod omits a request or limit, which no higher quota mends.
+    if isinstance(refusal, QuotaRefusal) and refusal.requested_amount:
         yield raise_quota(refusal, workload, admission)
 
 
@@ -70,8 +70,12 @@ def raise_quota(refusal: QuotaRefusal, workload: Workload, admission: Admission)
     before = unbounded_amount(
         counted, snapshot.all(ResourceQuota)[refusal.quota].spec.hard[resource]
     )
-    needed = refusal.used + refusal.need * count_pods_needing_quota(refusal, workload, admission)
-    edit = RaiseQuota(refusal.quota, resource, before, round_up(counted, needed), refusal.need)
+    needed = refusal.used + refusal.requested_amount * count_pods_needing_quota(
+        refusal, workload, admission
+    )
+    edit = RaiseQuota(
+        refusal.quota, resource, before, round_up(counted, needed), refusal.requested_amount
+    )
 
     if resource == REPLICA_SETS:
         return edit
@@ -79,10 +83,12 @@ def raise_quota(refusal: QuotaRefusal, workload: Workload, admission: Admission)
     if not surge:
         return edit
     missing_replicas = workload.desired_pods - len(active_pods(pods_of(snapshot, workload)))
-    use_between_rollouts = usage_in_snapshot(refusal, admission) + refusal.need * missing_replicas
+    use_between_rollouts = (
+        usage_in_snapshot(refusal, admission) + refusal.requested_amount * missing_replicas
+    )
     return replace(
         edit,
-        for_rollout=round_up(counted, use_between_rollouts + surge),
+        limit_for_next_rollout=round_up(counted, use_between_rollouts + surge),
         rollout_of="" if _needs_surge(workload) else name,
     )
 
@@ -108,7 +114,7 @@ def _largest_surge_pod(
     snapshot = admission.snapshot
     quota = snapshot.all(ResourceQuota)[refusal.quota]
     deployments = snapshot.in_namespace(Deployment, workload.namespace).values()
-    surge_uses = [(refusal.need if _needs_surge(workload) else 0, workload.name)]
+    surge_uses = [(refusal.requested_amount if _needs_surge(workload) else 0, workload.name)]
     # Only a quota without scopes surely counts the pods of the other Deployments.
     counts_all_pods = not (quota.spec.scopes or quota.spec.scope_selector)
     for deployment in deployments:
@@ -116,9 +122,9 @@ def _largest_surge_pod(
             continue
         pods = active_pods(pods_of(snapshot, deployment))
         if pods:
-            view = PodView.of(pods[0], Accounting.of(admission.server))
+            view = PodView.of(pods[0], Accounting.of(admission.release))
             surge_uses.append((quota_use(view, refusal.resource), deployment.name))
     return max(surge_uses)
 
 
-REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)
+REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)

@@ -35,7 +35,7 @@ def _unmet_labels(daemon_set: Workload, node: NodeView) -> dict[str, str]:
     accepted: dict[str, tuple[str, ...]] = {
         key: (value,) for key, value in spec.node_selector.items()
     }
-    terms = spec.required_nodes.node_selector_terms if spec.required_nodes else ()
+    terms = spec.required_node_affinity.node_selector_terms if spec.required_node_affinity else ()
     for rule in terms[0].match_expressions if len(terms) == 1 else ():
         if rule.operator == "In" and rule.values:
             accepted.setdefault(rule.key, rule.values)
@@ -82,4 +82,4 @@ def _correct_misspelt_selector(goal: GoalSearch) -> Iterator[Edits]:
             yield edits
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.REMOVED: _correct_misspelt_selector})
+REMEDY: Final = Remedy(propose_by_risk={RiskCode.REMOVED: _correct_misspelt_selector})

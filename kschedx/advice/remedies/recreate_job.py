@@ -30,8 +30,8 @@ def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Fix | No
     cluster = evidence.cluster
     edit = RecreateJob.of(pod, cluster.snapshot) if pod.pending else None
     # `with_claims` is None for a Job whose deletion was not tested with the real operator.
-    # `winners` are the nodes that the pod can get as it is.
-    if edit is None or edit.with_claims is None or evidence.attempt.winners:
+    # `best_nodes` are the nodes that the pod can get as it is.
+    if edit is None or edit.with_claims is None or evidence.attempt.best_nodes:
         return None
 
     # Few pods have such a Job, and these modules are slow to import.
@@ -43,11 +43,11 @@ def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Fix | No
         return None
     spec = changed_template(PodTemplate(spec=pod.spec), None, pod_set).spec
     new_pod = replace(pod, spec=with_copied_resources(pod.spec, spec))
-    nodes = scheduler.attempt(cluster.view(new_pod), cluster, dry_runs=False).winners
+    nodes = scheduler.attempt(cluster.view(new_pod), cluster, dry_runs=False).best_nodes
     if not nodes:
         return None
     edit_with_new_spec = replace(edit, renew=partial(replace, spec=new_pod.spec))
-    return Fix((edit_with_new_spec,), trial=Trial(nodes=nodes), repairs_cause=True)
+    return Fix((edit_with_new_spec,), trial=Trial(best_nodes=nodes), repairs_cause=True)
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
@@ -55,7 +55,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     if evidence is None or not search.problem.has_outdated_template:
         return
     if fix := propose_recreating_job(evidence, search.scheduler):
-        yield search.tested(fix)
+        yield search.simulate_fix(fix)
 
 
 REMEDY: Final = Remedy(propose=_propose)

@@ -4,7 +4,7 @@ For example, a StatefulSet waits for a pod that is not Ready, even if a later re
 it. Once the pod is deleted, it comes back with the current template. `_propose` is for a pod that
 is Pending now. `_propose_for_stuck_rollout` is for a change that the user is about to make.
 
-A `live` pod is one in the simulation. `created` is the simulated time of its creation, which is
+A `live` pod is one in the simulation. `created_at` is the simulated time of its creation, which is
 above 0 only for a pod that the simulation has made.
 """
 
@@ -50,7 +50,7 @@ class LowerPartition(SetPartition):
         return f"set partition {self.partition} in StatefulSet {self.stateful_set}"
 
     def describe(self, scope: FixScope) -> str:
-        name = scope.name(self.stateful_set)
+        name = scope.short_name(self.stateful_set)
         return f"lower the partition of StatefulSet {name} to {self.partition}"
 
 
@@ -58,7 +58,7 @@ class DeleteReplica(DeletePods):
     """An edit that deletes a replica, so that another of the same workload gets its node."""
 
     def describe(self, scope: FixScope) -> str:
-        return f"delete pod {scope.names(self.pods)}, which has taken its node"
+        return f"delete pod {scope.join_short_names(self.pods)}, which has taken its node"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = delete_command(self.pods)
@@ -68,7 +68,7 @@ class DeleteReplica(DeletePods):
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the deletions that may help a pod that is Pending in the cluster now."""
     evidence = search.problem.evidence
-    if evidence is None or search.problem.is_foreseen:
+    if evidence is None or search.problem.is_predicted:
         return
     outdated = evidence.what_if.outdated  # set if the pod is stuck with an earlier template
     if outdated is not None:
@@ -77,7 +77,9 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
             # A pod whose ordinal is below the partition would come back with the old template.
             key = f"{evidence.pod.namespace}/{outdated.workload.name}"
             edits = (LowerPartition(key, outdated.index), *edits)
-        yield search.tested(Fix(edits, trial=Trial(nodes=outdated.nodes), repairs_cause=True))
+        yield search.simulate_fix(
+            Fix(edits, trial=Trial(best_nodes=outdated.nodes), repairs_cause=True)
+        )
     yield from _delete_later_replica(search, evidence)
 
 
@@ -88,7 +90,7 @@ def _delete_later_replica(search: RemedySearch, evidence: Evidence) -> Iterator[
     """
     causes = (group.cause for group in evidence.remaining_groups)
     conflicts = [cause for cause in causes if isinstance(cause, PodAntiAffinityConflict)]
-    if not conflicts or search.outcomes is None or evidence.gets_new_node:
+    if not conflicts or search.outcome_simulator is None or evidence.gets_new_node:
         return
     pod = evidence.pod
     other = search.cluster.snapshot.get(Pod, conflicts[0].pod)
@@ -99,7 +101,7 @@ def _delete_later_replica(search: RemedySearch, evidence: Evidence) -> Iterator[
         return
 
     edits = (DeleteReplica(other.spec.node_name, (other.key,)),)
-    fix = search.tested(Fix(edits, repairs_cause=True))
+    fix = search.simulate_fix(Fix(edits, repairs_cause=True))
     if fix.outcome and fix.outcome.placed and not forbidden_reason(edits, pod, search.cluster):
         yield fix
 
@@ -109,7 +111,7 @@ def _propose_for_stuck_rollout(goal: GoalSearch) -> Iterator[Proposal]:
     analysis = goal.rollout
     # With `pods_assumed_not_to_recover`, the rollout is stuck only on the assumption that they
     # never recover.
-    if analysis is not None and not analysis.worst.pods_assumed_not_to_recover:
+    if analysis is not None and not analysis.worst_run.pods_assumed_not_to_recover:
         yield from _stuck_pod_edits(analysis)
         yield from _delete_outdated_pod_after_script(goal, analysis)
 
@@ -122,12 +124,12 @@ def _stuck_pod_edits(analysis: RolloutAnalysis) -> Iterator[Edits]:
     unready_keys = []
     terminating = []
     for key, pod in analysis.cluster.snapshot.all(Pod).items():
-        live = analysis.worst.world.store.pods.get(key)
+        live = analysis.worst_run.world.store.pods.get(key)
         if live is None or not analysis.belongs_to_workload(live.owner):
             continue
-        if live.created > 0:
+        if live.created_at > 0:
             continue  # the simulation has replaced the snapshot's pod with one of the same name
-        if live.stuck and pod.terminating:
+        if live.cannot_start_or_stop and pod.terminating:
             terminating.append(pod)
         elif analysis.first_version.has_ordinals and not live.ready:
             unready_keys.append(key)
@@ -135,7 +137,7 @@ def _stuck_pod_edits(analysis: RolloutAnalysis) -> Iterator[Edits]:
         recreate = RecreatePods(tuple(sorted(unready_keys)))
         yield (recreate,)
         lowest_ordinal = min(
-            ordinal_of(analysis.worst.world.store.pods[key].pod) or 0 for key in unready_keys
+            ordinal_of(analysis.worst_run.world.store.pods[key].pod) or 0 for key in unready_keys
         )
         if (
             analysis.first_version.numbers_pods_in_sequence
@@ -158,18 +160,18 @@ def _delete_outdated_pod_after_script(
     deleted afterwards.
     """
     script = goal.script
-    live = analysis.worst.stuck_pod
+    live = analysis.worst_run.stuck_pod
     if not (script and live and analysis.first_version.has_ordinals):
         return
-    is_created_by_script = live.created > 0
-    if is_created_by_script and live in analysis.worst.old_pods:
+    is_created_by_script = live.created_at > 0
+    if is_created_by_script and live in analysis.worst_run.old_pods:
         edit = RecreatePods((live.key,))
         yield ProposedEdits((edit,), scenario=script.scenario.followed_by_deletion(live.pod))
 
 
 REMEDY: Final = Remedy(
     propose=_propose,
-    against_risk={
+    propose_by_risk={
         RiskCode.STUCK: _propose_for_stuck_rollout,
         RiskCode.REFUSED: _propose_for_stuck_rollout,
     },

@@ -5,7 +5,7 @@ that they may fit no node. So the search applies an edit, replays admission, and
 each further refusal. Once the pods are accepted, it simulates the workload. If a pod then gets no
 node, the edits for that are added as a "second step", so that one fix solves the whole problem.
 
-A quota's refusal has a `need` only if it is full. `_outcome(())` is the result without any edit.
+A quota's refusal has a `requested_amount` only if it is full. `_outcome(())` is the result without any edit.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -130,7 +130,7 @@ def edits_against_refusal(
 ) -> Iterator[Edit]:
     """Yield the edits of all remedies that end one refusal."""
     for remedy in remedies():
-        yield from remedy.against_refusal(refusal, workload, admission)
+        yield from remedy.propose_for_refusal(refusal, workload, admission)
 
 
 class RefusalSolver(Solver[_RefusalEdits]):
@@ -194,7 +194,11 @@ class RefusalSolver(Solver[_RefusalEdits]):
                 # With OnDelete, the old pods get the template later. A fix must do for them too.
                 workload = workload.one_pod_at_a_time()
             rollout = Rollout(
-                self._plane, snapshot, [workload], also=competitors, deletes_old_pods=True
+                self._plane,
+                snapshot,
+                [workload],
+                other_workloads=competitors,
+                deletes_old_pods=True,
             )
             return GoalSearch.of_rollout(RolloutAnalysis.of_run(rollout.simulate()))
         owners = (owner, *map(Owner.of, competitors))
@@ -220,7 +224,9 @@ class RefusalSolver(Solver[_RefusalEdits]):
 
     def scope(self, *, is_new_pod: bool) -> FixScope:
         cluster = self._cluster_with_workload
-        return scope_for(self._pod, cluster, is_new_pod=is_new_pod, baseline=self._outcome(()))
+        return scope_for(
+            self._pod, cluster, is_new_pod=is_new_pod, outcome_without_fix=self._outcome(())
+        )
 
     def _is_admitted(self, edits: Edits) -> bool:
         return not self._refusals(edits)
@@ -244,17 +250,17 @@ class RefusalSolver(Solver[_RefusalEdits]):
         self._diagnosis_steps = Proposals(investigation).manual_steps if investigation else ()
 
         results = search(self, SearchLimits(max_per_kind=1), review)
-        fixes = [self._with_later_effects(fix) for fix in results if not fix.veto]
+        fixes = [self._with_later_effects(fix) for fix in results if not fix.reason_to_avoid]
         shown = list(filter(review.would_show, fixes))
         if not any(fix.repairs_cause for fix in shown):
-            steps = [step for step in self._diagnosis_steps if step.removes_cause or not shown]
+            steps = [step for step in self._diagnosis_steps if step.counts_as_solution or not shown]
             # A rule that holds a tested fix back also speaks against the same advice untested.
             tested_kinds = {
                 fix.remedy_kind for fix in fixes if fix.repairs_cause or fix.solves_problem
             }
             steps = [step for step in steps if step.remedy not in tested_kinds]
             fixes += map(Fix.of_manual_step, steps)
-        vetoed = [fix for fix in results if fix.veto]
+        vetoed = [fix for fix in results if fix.reason_to_avoid]
         return [*fixes, *vetoed]
 
     def proposals(self) -> Iterator[_RefusalEdits]:
@@ -311,14 +317,14 @@ class RefusalSolver(Solver[_RefusalEdits]):
             fix = fix.with_rows(*self._explain_second_step(first_step))
         kind = remedy_kind_of(first_step)  # a second step does not change what the fix is about
         return replace(
-            fix, stated_kind=kind if kind.is_repair else None, repairs_cause=kind.is_repair
+            fix, remedy_kind_override=kind if kind.is_repair else None, repairs_cause=kind.is_repair
         )
 
     def _next_trial(
         self, proposed: _RefusalEdits, refusal: CreationRefusal
     ) -> _RefusalEdits | None:
         """Return the proposal with the best edit against a remaining refusal; None to give up."""
-        is_new = (refusal.code, refusal.about) not in proposed.addressed
+        is_new = (refusal.code, refusal.object_or_resource) not in proposed.addressed
         # If a refusal comes back, its edit has failed. Only a quota can simply be raised again.
         just_raised_quota = bool(proposed.edits) and type(proposed.edits[-1]) is RaiseQuota
         if not (is_new or just_raised_quota) or proposed.depth >= _MAX_EDITS:
@@ -332,7 +338,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
         raised = edit.with_room_for_rollout()
         if self._goal is not None and self._goal.rollout is None:
             # That room goes to the pods that the change stops, so the fix must not promise it.
-            raised = replace(raised, for_rollout=0)
+            raised = replace(raised, limit_for_next_rollout=0)
         return raised if self._is_standalone else self._with_room_for_bystanders(raised)
 
     def _with_room_for_bystanders(self, edit: RaiseQuota) -> RaiseQuota:
@@ -348,11 +354,13 @@ class RefusalSolver(Solver[_RefusalEdits]):
         for other in workloads_waiting_for_quotas(
             [edit.quota], self._workload, snapshot, self._plane
         ):
-            if Owner.of(other) in self._goal.run.world.subjects:
+            if Owner.of(other) in self._goal.run.world.target_workloads:
                 continue
             for refusal in full_quota_refusals(other, snapshot, self._plane):
                 if (refusal.quota, refusal.resource) == (edit.quota, edit.resource):
-                    needed += refusal.need * count_pods_needing_quota(refusal, other, admission)
+                    needed += refusal.requested_amount * count_pods_needing_quota(
+                        refusal, other, admission
+                    )
         if not needed:
             return edit
         return replace(edit, after=round_up(counted_resource(edit.resource), edit.after + needed))
@@ -383,7 +391,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
     ) -> Iterator[_RefusalEdits]:
         """Yield the proposal with each edit that may end the refusal, the best first."""
         new_edits = self._possible_edits(proposed, refusal)
-        addressed = proposed.addressed | {(refusal.code, refusal.about)}
+        addressed = proposed.addressed | {(refusal.code, refusal.object_or_resource)}
         # A proposal that has raised a quota prefers to raise quotas for further refusals too.
         raises_quota = RaiseQuota in map(type, proposed.edits)
         new_edits.sort(
@@ -422,7 +430,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
                     edits.append(CorrectServiceAccount(edit) if is_account else edit)
         elif self._is_rollout and not proposed.edits:
             # A rollout that stops old pods first needs less of the quota.
-            is_quota_full = isinstance(refusal, QuotaRefusal) and bool(refusal.need)
+            is_quota_full = isinstance(refusal, QuotaRefusal) and bool(refusal.requested_amount)
             if is_quota_full and isinstance(workload, Rollable):
                 edits += leaner_strategies(workload)
         return edits
@@ -449,7 +457,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
             for refusal in self._plane.refusals.for_workload(
                 workload, admission, self._recorded_for
             )
-            if refusal.is_certain or (refusal.report and not refusal.reporter)
+            if refusal.is_certain or (refusal.reported_message and not refusal.reporting_workload)
         ]
         if refusals:
             return refusals
@@ -479,22 +487,22 @@ class RefusalSolver(Solver[_RefusalEdits]):
         if outcome is None:
             return False
         if self._is_rollout or self._is_standalone:
-            return outcome.reaches_goal and not self._simulate(edits).still_failing
+            return outcome.reaches_goal and not self._simulate(edits).still_failing_results
         return self._simulate(edits).reaches_goal
 
     def _tested(self, edits: Edits) -> Fix:
         """Return the edits as a fix, with their simulated outcome if a simulation is possible."""
         if self._goal is not None:
-            return self._goal.tested(self._simulate(edits).proposed)
-        fix = Fix(edits).in_doubt().with_rows(_ACCEPTED_ROW, _NOT_SIMULATED_ROW)
-        return replace(fix, veto=forbidden_reason(edits, self._pod, self._cluster))
+            return self._goal.simulate_fix(self._simulate(edits).proposed)
+        fix = Fix(edits).marked_uncertain().with_rows(_ACCEPTED_ROW, _NOT_SIMULATED_ROW)
+        return replace(fix, reason_to_avoid=forbidden_reason(edits, self._pod, self._cluster))
 
     def _with_all_victims(self, fix: Fix) -> Fix:
         """Return the fix with an outcome over several orders of events, if its pods may preempt.
 
         They may if they evicted pods in the first simulation, or while a new node has not joined.
         """
-        if not (self._is_standalone and fix.outcome) or fix.veto:
+        if not (self._is_standalone and fix.outcome) or fix.reason_to_avoid:
             return fix
         workload, snapshot = self._apply(fix.edits)
         if not isinstance(workload, Rollable):
@@ -502,7 +510,11 @@ class RefusalSolver(Solver[_RefusalEdits]):
         before = self._plane.initial_state(self._cluster.snapshot)
         experiment = Experiment(self._plane, before, snapshot, Owner.of(workload), workload)
         experiment = with_node_join_times(experiment, fix.edits)
-        outcome = experiment.outcome() if fix.trial.evicts or experiment.late_nodes else None
+        outcome = (
+            experiment.outcome()
+            if fix.trial.evicted_pods or experiment.late_joining_nodes
+            else None
+        )
         is_same_end = outcome is not None and outcome.reaches_goal == fix.solves_problem
         return fix.with_outcome(outcome) if is_same_end else fix
 
@@ -556,7 +568,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
         combined = fit_amounts((*first, *second), works, self._wanted_pods)
         # `fit_amounts` drops needless edits. Without the first, the rest is a fix of its own.
         keeps_first_step = combined and combined[0].code == first[0].code
-        return combined if keeps_first_step and not self._tested(combined).veto else ()
+        return combined if keeps_first_step and not self._tested(combined).reason_to_avoid else ()
 
     def _explain_second_step(self, first: Edits) -> Iterator[Row]:
         """Yield a note on how many pods get no node with the first step alone."""
@@ -565,7 +577,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
             step = "the higher quota" if isinstance(first[0], RaiseQuota) else "the first step"
             fit = inflect(count, "fits", "fit")
             note = f"with {step} alone, {format_count(count, 'pod')} still {fit} no node"
-            yield Row(Label.NOTE, note, is_computed=True)
+            yield Row(Label.NOTE, note, is_from_simulation=True)
 
 
 def _quota_resource(refusal: CreationRefusal) -> str:
@@ -574,7 +586,7 @@ def _quota_resource(refusal: CreationRefusal) -> str:
 
 def fixes_for_refused_pods(goal: GoalSearch, owner: Owner, review: Review) -> Iterator[Fix]:
     """Yield the fixes for the workload `owner`, whose pods are refused after the user's change."""
-    workload = goal.rollout.worst.item if goal.rollout else goal.workload_after(owner)
+    workload = goal.rollout.worst_run.item if goal.rollout else goal.workload_after(owner)
     if workload is None:
         return
     # Admission sees the limits and classes as the change leaves them.
@@ -590,10 +602,14 @@ def fixes_for_refused_pods(goal: GoalSearch, owner: Owner, review: Review) -> It
         before.all(kind).keys() - after.all(kind).keys() for kind in KINDS_BY_REFUSAL_CODE.values()
     )
     for fix in solver.solve(review):
-        if fix.veto or (deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING):
+        if fix.reason_to_avoid or (
+            deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING
+        ):
             continue
         if not fix.is_simulated:
-            yield InCluster(scope_for(goal.pod(owner), goal.cluster, is_new_pod=True)).priced(fix)
+            yield InCluster(
+                scope_for(goal.typical_pod(owner), goal.cluster, is_new_pod=True)
+            ).price_fix(fix)
         elif (
             fix.solves_problem or not goal.simulate(ProposedEdits(fix.edits, owner=owner)).refusals
         ):

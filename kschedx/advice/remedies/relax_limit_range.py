@@ -109,13 +109,17 @@ class RaiseMaximum(Edit):
 def _edits_for_refusal(
     refusal: CreationRefusal, workload: Workload, admission: Admission
 ) -> Iterator[Edit]:
-    if not (isinstance(refusal, ResourceRefusal) and refusal.name):
+    if not (isinstance(refusal, ResourceRefusal) and refusal.object_name):
         return  # `name` is that of the LimitRange, and is empty if none is involved
     if refusal.code == "resources-invalid" and refusal.injected_container:
         # The LimitRange's default limit clashes with an injected container's request. No edit of
         # the template reaches that container, so the default has to rise.
-        yield RaiseDefaultLimit(refusal.name, refusal.resource, refusal.accepted_amounts["limits"])
-    elif stored := admission.snapshot.get(LimitRange, f"{workload.namespace}/{refusal.name}"):
+        yield RaiseDefaultLimit(
+            refusal.object_name, refusal.resource, refusal.accepted_amounts["limits"]
+        )
+    elif stored := admission.snapshot.get(
+        LimitRange, f"{workload.namespace}/{refusal.object_name}"
+    ):
         yield from _higher_maxima(stored, refusal.resource, next_pod_of(workload, admission))
 
 
@@ -160,4 +164,4 @@ def _container_resources(spec: PodSpec) -> list[ResourceRequirements]:
     return [container.resources for container in containers_of(spec)]
 
 
-REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)
+REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)

@@ -92,7 +92,7 @@ def _drop_affinity_to_named_nodes(attempt: Attempt, _: ClusterView) -> Iterator[
 
     The scheduler then examines only those nodes, so no other node reports a mismatch.
     """
-    if attempt.narrowed_to is not None:
+    if attempt.prefilter_node_names is not None:
         for edit in _drop_node_affinity(attempt.pod.pod):
             yield (edit,)
 
@@ -105,7 +105,7 @@ def has_data_on_node(pod: Pod) -> bool:
 
 def _drop_node_affinity(pod: Pod) -> Iterator[Edit]:
     """Yield the edit that removes the required node affinity, unless the pod is tied to a node."""
-    required = pod.spec.required_nodes
+    required = pod.spec.required_node_affinity
     if required is None or is_one_per_node(pod) or has_data_on_node(pod):
         return
     terms = required.node_selector_terms
@@ -150,7 +150,7 @@ def _accept_new_label_value(goal: GoalSearch) -> Iterator[Proposal]:
     The workload then accepts both the old and the new value. The first node that the user's change
     takes out of the selection shows which labels these are.
     """
-    pod = goal.pod()
+    pod = goal.typical_pod()
     used_nodes = {live.node for live in active_pods_of(goal.owner, goal.run.world.initial.store)}
     is_selected = RequiredNodeAffinity.of(pod).matches
     for name, before in goal.cluster.nodes.items():
@@ -168,7 +168,7 @@ def _accept_new_label_value(goal: GoalSearch) -> Iterator[Proposal]:
 
 
 REMEDY: Final = Remedy(
-    against_rejection={NodeAffinityMismatch: _edits_for_mismatch},
+    propose_by_rejection={NodeAffinityMismatch: _edits_for_mismatch},
     for_unschedulable_pod=_drop_affinity_to_named_nodes,
-    against_risk=dict.fromkeys((RiskCode.NO_RESTART, RiskCode.REMOVED), _accept_new_label_value),
+    propose_by_risk=dict.fromkeys((RiskCode.NO_RESTART, RiskCode.REMOVED), _accept_new_label_value),
 )

@@ -37,15 +37,15 @@ def _widen_or_drop_affinity(
     for wider_key in _WIDER_KEYS.get(cause.topology_key, (ZONE, REGION)):
         if wider_key in rejected.node.labels:
             yield WidenPodAffinity(cause.topology_key, wider_key, cause.selector)
-    yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
+    yield DropPodAffinity(cause.topology_key, cause.selector, is_anti_affinity=False)
 
 
 def _drop_anti_affinity(cause: PodAntiAffinityConflict, _: PodAndRejectingNode) -> Iterator[Edit]:
-    yield DropPodAffinity(cause.topology_key, cause.selector, anti=True)
+    yield DropPodAffinity(cause.topology_key, cause.selector, is_anti_affinity=True)
 
 
 def _drop_affinity(cause: AffinityLabelMissing, _: PodAndRejectingNode) -> Iterator[Edit]:
-    yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
+    yield DropPodAffinity(cause.topology_key, cause.selector, is_anti_affinity=False)
 
 
 def _loosen_anti_affinity_of_replicas(search: RemedySearch) -> Iterator[Proposal]:
@@ -93,7 +93,7 @@ def with_preferred_anti_affinity(workload: Rollable) -> Iterator[Edits]:
     The old pods keep the required rule and repel the new ones, so they may have to stop first. The
     second set of edits therefore adds a strategy with maxSurge 0.
     """
-    edits = PreferAntiAffinity.for_all(workload.template)
+    edits = PreferAntiAffinity.for_each_topology_key(workload.template)
     if not edits:
         return
     yield edits
@@ -104,7 +104,7 @@ def with_preferred_anti_affinity(workload: Rollable) -> Iterator[Edits]:
 
 REMEDY: Final = Remedy(
     propose=_loosen_anti_affinity_of_replicas,
-    against_rejection={
+    propose_by_rejection={
         PodAffinityNotMet: _widen_or_drop_affinity,
         PodAntiAffinityConflict: _drop_anti_affinity,
         AffinityLabelMissing: _drop_affinity,

@@ -128,5 +128,8 @@ def _loosen_all_constraints(search: RemedySearch) -> Iterator[Proposal]:
 
 REMEDY: Final = Remedy(
     propose=_loosen_all_constraints,
-    against_rejection={SkewTooLarge: _edits_for_skew, SpreadLabelMissing: _edits_for_missing_label},
+    propose_by_rejection={
+        SkewTooLarge: _edits_for_skew,
+        SpreadLabelMissing: _edits_for_missing_label,
+    },
 )

@@ -34,9 +34,9 @@ class ReleasePartition(LowerPartition):
 
 def is_held_by_partition(rollout: RolloutAnalysis) -> bool:
     """Return whether the rollout is held, and its workload has a partition that can be lowered."""
-    run = rollout.worst
+    run = rollout.worst_run
     has_partition = run.item.takes_partition and run.item.partition > 0
-    return has_partition and bool(run.held_by) and run.permanent_wait is None
+    return has_partition and bool(run.hold_reason) and run.endless_outside_wait is None
 
 
 def is_gap_of_held_workload(risk: Risk, held: Risk) -> bool:
@@ -45,7 +45,9 @@ def is_gap_of_held_workload(risk: Risk, held: Risk) -> bool:
 
 
 def _release(rollout: RolloutAnalysis) -> ProposedEdits:
-    return ProposedEdits((ReleasePartition(key_of(rollout.first_version), 0),), is_exact=True)
+    return ProposedEdits(
+        (ReleasePartition(key_of(rollout.first_version), 0),), has_final_amounts=True
+    )
 
 
 def _propose(goal: GoalSearch) -> Iterator[Proposal]:
@@ -65,11 +67,13 @@ def obstacle_behind_partition(goal: GoalSearch) -> Row | None:
     if goal.risk.code is not RiskCode.HELD or goal.rollout is None:
         return None
     released = goal.simulate(_release(goal.rollout)).rollout
-    if released is None or not released.run.outcome.finding:
+    if released is None or not released.run_report.outcome.is_problem:
         return None
-    summary = DeadlockCause(released.worst, released.run, new_pod=None).summary()
+    summary = DeadlockCause(
+        released.worst_run, released.run_report, blocking_new_pod=None
+    ).summary()
     text = f"with partition 0, the rollout would get stuck: {summary.reason}"
-    return Row(Label.THEN, text, is_computed=True)
+    return Row(Label.THEN, text, is_from_simulation=True)
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.HELD: _propose})
+REMEDY: Final = Remedy(propose_by_risk={RiskCode.HELD: _propose})

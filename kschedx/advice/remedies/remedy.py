@@ -55,7 +55,7 @@ class Remedy(Record, kw_only=True):
     """
     revise: Callable[[RemedySearch], Iterable[Proposal]] = _propose_nothing
     """Yields fixes as `propose` does, but is called after all remedies, to replace their fixes."""
-    against_rejection: ByClass[RejectionProposer] = field(default_factory=dict)
+    propose_by_rejection: ByClass[RejectionProposer] = field(default_factory=dict)
     """By the class of a cause for which a node rejects a pod, a function that yields edits.
 
     Each edit removes that cause on that node. A node may have several causes, so `node_search`
@@ -66,14 +66,14 @@ class Remedy(Record, kw_only=True):
 
     `node_search` first tests them by scheduling that one pod, which is cheaper than a simulation.
     """
-    against_refusal: Callable[[CreationRefusal, Workload, Admission], Iterable[Edit]] = (
+    propose_for_refusal: Callable[[CreationRefusal, Workload, Admission], Iterable[Edit]] = (
         _propose_nothing
     )
     """Yields the edits that end one reason for which the API server refuses a workload's pods.
 
     Another refusal may follow, so `refusal_search` chains the edits of all remedies.
     """
-    against_risk: Mapping[RiskCode, Callable[[GoalSearch], Iterable[Proposal]]] = field(
+    propose_by_risk: Mapping[RiskCode, Callable[[GoalSearch], Iterable[Proposal]]] = field(
         default_factory=dict
     )
     """By the risk of a user's change, such as an outage, a function that yields whole fixes."""

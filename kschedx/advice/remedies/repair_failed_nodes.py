@@ -125,7 +125,7 @@ def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterato
             f"Accept that {owner} lacks that pod until you uncordon {join_few_names(names)}",
             (Row(Label.HARM, "the data is lost if the node does not come back"),),
             command=kubectl("uncordon", *names),
-            result="its pod starts there again, with its data",
+            expected_result="its pod starts there again, with its data",
             remedy=RemedyKind.WAIT,
         )
         fix = Fix.of_manual_step(wait)
@@ -139,7 +139,7 @@ def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterato
         copy = ManualStep(
             f"First copy the data of claim {claim} to a volume that other nodes can reach",
             (Row(Label.HARM, "the app must stop while you copy, and then use the new claim"),),
-            result="its pod can move",
+            expected_result="its pod can move",
             remedy=RemedyKind.MOVE_POD,
         )
         yield Fix.of_manual_step(copy)
@@ -174,4 +174,4 @@ class RepairFailedNodes(Edit):
         )
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.LOSS: propose_out_of_service_taint})
+REMEDY: Final = Remedy(propose_by_risk={RiskCode.LOSS: propose_out_of_service_taint})

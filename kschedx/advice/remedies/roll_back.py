@@ -29,7 +29,7 @@ from kschedx.model.cluster.workloads.revisions import is_in_unproven_rollout
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a rollback if a new revision's first pod gets no node, or the diagnosis suggests it."""
     investigation = search.problem.investigation
-    if investigation is None or search.problem.is_foreseen or search.outcomes is None:
+    if investigation is None or search.problem.is_predicted or search.outcome_simulator is None:
         return
     evidence = investigation.evidence
     workload = rollable_owner(evidence.pod, evidence.snapshot)
@@ -46,7 +46,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     is_suggested = any(step.edits == (undo,) for step in proposals_for(investigation).manual_steps)
     if not (stops_new_revision or is_suggested):
         return
-    if fix := rollback_fix(undo, evidence.pod, workload, search.outcomes):
+    if fix := rollback_fix(undo, evidence.pod, workload, search.outcome_simulator):
         yield fix
 
 
@@ -63,7 +63,7 @@ def rollback_fix(
     edits: Edits = (undo,)
     if not workload.replaces_waiting_pods and pod.key in outcomes.cluster.snapshot.all(Pod):
         edits = (undo, RecreatePods((pod.key,)))
-    fix = outcomes.tested(Fix(edits), pod)
+    fix = outcomes.simulate_fix(Fix(edits), pod)
     if fix.trial.proof is Proof.FAILS:
         return fix  # a rollback is the first thing that people try, so tell them that it fails
     return fix if fix.outcome and fix.solves_problem and not fix.outcome.left_pending else None
@@ -76,7 +76,11 @@ def _rolls_back(candidate: Fix) -> bool:
 
 def rolls_back_blameless_revision(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix rolls the workload back, although another object is to blame."""
-    return problem.culprit is not None and not problem.culprit.is_own and _rolls_back(candidate)
+    return (
+        problem.culprit is not None
+        and not problem.culprit.includes_own_workload
+        and _rolls_back(candidate)
+    )
 
 
 def rolls_back_in_vain(candidate: Fix, problem: Problem) -> bool:

@@ -30,17 +30,17 @@ def advice_for_rollout(analysis: RolloutAnalysis, fixes: Sequence[Fix]) -> Itera
     """Yield the manual steps for a stuck rollout. `fixes` are those that the search has found."""
     if not fixes:
         yield from map(Fix.of_manual_step, _steps_for_stuck_pod(analysis))
-    stuck_pod = analysis.worst.stuck_pod
-    obstacle = analysis.worst.world.cannot_start.get(stuck_pod.uid) if stuck_pod else None
+    stuck_pod = analysis.worst_run.stuck_pod
+    obstacle = analysis.worst_run.world.cannot_start.get(stuck_pod.uid) if stuck_pod else None
     if obstacle:
-        yield from map(Fix.of_manual_step, suggest_existing_keys(obstacle.keys))
-        yield from map(Fix.of_manual_step, suggest_new_object(obstacle.keys))
+        yield from map(Fix.of_manual_step, suggest_existing_keys(obstacle.key_mismatch))
+        yield from map(Fix.of_manual_step, suggest_new_object(obstacle.key_mismatch))
 
 
 def rollback_for_stuck_rollout(analysis: RolloutAnalysis) -> Iterator[Fix]:
     """Yield the rollback of a rollout that is under way, as `kschedx why` would offer it."""
-    rollout = analysis.worst.rollout
-    live = analysis.worst.stuck_pod
+    rollout = analysis.worst_run.rollout
+    live = analysis.worst_run.stuck_pod
     undo = UndoRollout.of(analysis.first_version, rollout.snapshot)
     # The stuck pod may exist only in the simulation, and then no command can name it.
     pod = live.pod if live is not None and live.key in rollout.snapshot.all(Pod) else analysis.pod
@@ -48,7 +48,7 @@ def rollback_for_stuck_rollout(analysis: RolloutAnalysis) -> Iterator[Fix]:
         return
     outcomes = OutcomeSimulator(rollout.control_plane, analysis.cluster)
     if fix := rollback_fix(undo, pod, analysis.first_version, outcomes):
-        yield InCluster(scope_for(pod, analysis.cluster), outcomes).priced(fix)
+        yield InCluster(scope_for(pod, analysis.cluster), outcomes).price_fix(fix)
 
 
 def steps_to_continue_rollout(rollout: RolloutAnalysis) -> Iterator[Fix]:
@@ -57,26 +57,32 @@ def steps_to_continue_rollout(rollout: RolloutAnalysis) -> Iterator[Fix]:
     Its controller either waits for something outside the simulation, or for the old pods to be
     deleted.
     """
-    if (wait := rollout.worst.permanent_wait) is not None:
+    if (wait := rollout.worst_run.endless_outside_wait) is not None:
         yield Fix.of_manual_step(
             ManualStep(
-                wait.advice, changes=False, result="the rollout goes on", remedy=RemedyKind.WAIT
+                wait.advice,
+                makes_change=False,
+                expected_result="the rollout goes on",
+                remedy=RemedyKind.WAIT,
             )
         )
-    elif rollout.run.outcome is RolloutOutcome.COMPLETES and rollout.worst.rollout.deletes_old_pods:
+    elif (
+        rollout.run_report.outcome is RolloutOutcome.COMPLETES
+        and rollout.worst_run.rollout.deletes_old_pods
+    ):
         yield from map(Fix.of_manual_step, _deletion_steps(rollout))
 
 
 def _failing_pods(analysis: RolloutAnalysis) -> list[LivePod]:
     """Return the pods of the snapshot that stop the rollout by not being Ready."""
-    run = analysis.worst
-    unready = run.world.initial.unready.failing_pods_of(run.owner)
+    run = analysis.worst_run
+    unready = run.world.initial.unready_pods.failing_pods_of(run.owner)
     return run.pods_assumed_not_to_recover or [live for live in unready if live == run.stuck_pod]
 
 
 def _deletion_steps(rollout: RolloutAnalysis) -> Iterator[ManualStep]:
     """Yield how to carry out the rollout of a workload with the strategy OnDelete."""
-    run = rollout.worst
+    run = rollout.worst_run
     deleted_pods = (
         event.pod for event in run.events if event.code == "deleted" and event.workload == run.owner
     )
@@ -84,15 +90,17 @@ def _deletion_steps(rollout: RolloutAnalysis) -> Iterator[ManualStep]:
     if first_key and waits_for_deletion(run.item, run.world.initial.store.workloads.get(run.owner)):
         step = ManualStep(
             "Delete the old pods one at a time, each once the last new one is Ready",
-            result="the rollout completes",
+            expected_result="the rollout completes",
             remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
         )
-        yield step.after("until you have applied the change", delete_command([first_key]))
+        yield step.with_command_after(
+            "until you have applied the change", delete_command([first_key])
+        )
 
 
 def _steps_for_stuck_pod(analysis: RolloutAnalysis) -> Iterator[ManualStep]:
     """Yield advice for a rollout that no simulated change lets continue."""
-    if dead_nodes := analysis.worst.on_dead_nodes:
+    if dead_nodes := analysis.worst_run.on_dead_nodes:
         yield _step_for_dead_nodes(dead_nodes)
     elif failing_pods := _failing_pods(analysis):
         action = f"Find out why {failing_pods[0].pod.name} is not Ready"
@@ -106,9 +114,11 @@ def _step_for_dead_nodes(nodes: Sequence[str]) -> ManualStep:
     step = ManualStep(
         f"Repair {join_few_names(nodes)}, "
         f"or delete {them} from the cluster if {they_are} gone for good",
-        result="the rollout goes on",
+        expected_result="the rollout goes on",
         remedy=RemedyKind.OPEN_NODE,
     )
     machines_are = inflect(len(nodes), "its machine is", "their machines are")
-    step = step.after(f"until you know that {machines_are} gone", kubectl("delete", "node", *nodes))
+    step = step.with_command_after(
+        f"until you know that {machines_are} gone", kubectl("delete", "node", *nodes)
+    )
     return step.with_check(checks.node_state(nodes[0], "since when it does not report"))

@@ -47,20 +47,22 @@ def _is_worth_trying(search: RemedySearch) -> bool:
     # pools, is the exception: there, some unrelated workload could always be shrunk.
     if search.wants_details and not TargetPools(search.pod, search.cluster).prefers_pool_names:
         return True
-    allowed_fixes = (fix for fix in search.fixes if not (fix.veto or any(fix.losses())))
+    allowed_fixes = (
+        fix for fix in search.fixes if not (fix.reason_to_avoid or any(fix.count_losses()))
+    )
     return not any(fix.counts_as_solution for fix in allowed_fixes)
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the smallest scale-downs of other workloads that let the waiting pod fit a node."""
     evidence = search.problem.evidence
-    if evidence is None or search.outcomes is None or not _is_worth_trying(search):
+    if evidence is None or search.outcome_simulator is None or not _is_worth_trying(search):
         return
     filters = search.scheduler.rules_if_tried(evidence.attempt.pod, evidence.cluster)
     if filters is None:
         return
     # A simulated world also has the pods of missing nodes, which a scale-down deletes too.
-    world = World(search.outcomes.control_plane, search.cluster.snapshot, Timing())
+    world = World(search.outcome_simulator.control_plane, search.cluster.snapshot, Timing())
     pods = world.store.pods
 
     def frees_enough(edits: Sequence[ScaleDown]) -> bool:
@@ -118,7 +120,7 @@ def _possible_scale_downs(world: World, waiting: Workload | None) -> Iterator[Sc
     # An operator's pods are mostly a database's, which loses data or its quorum with them.
     run_by_operators: set[Owner] = set()
     for owner, workload in store.workloads.items():
-        if workload.members:
+        if workload.direct_pod_owners:
             run_by_operators.update(store.with_replica_sets(owner))
 
     for owner, workload in sorted(store.workloads.items()):
@@ -153,10 +155,12 @@ def stops_other_workload(candidate: Fix, problem: Problem) -> bool:
     if not (new_replicas or stops_pods):
         return False
     undone_changes = changes_taken_back(candidate, problem)
-    if any(pod.priority > MAX_USER_PRIORITY for change in undone_changes for pod in change.pods):
+    if any(
+        pod.priority > MAX_USER_PRIORITY for change in undone_changes for pod in change.changed_pods
+    ):
         return True
     # A change has `replicas`, the earlier number, only if the workload is new or has grown.
-    grown_workloads = sum(change.replicas is not None for change in undone_changes)
+    grown_workloads = sum(change.earlier_replicas is not None for change in undone_changes)
     return 0 in new_replicas or len(new_replicas) > grown_workloads
 
 

@@ -38,7 +38,7 @@ def second_step_fixes(
 
     `evidence` is about that pod. `before` is the real cluster, which the fixes must be possible in.
     """
-    investigation = investigate(replace(evidence, planned=True))
+    investigation = investigate(replace(evidence, is_from_unapplied_manifest=True))
     proposals = Proposals(investigation)
     scaling = plane.autoscaling
     autoscaler = scaling and scaling.model_for(before)
@@ -56,7 +56,7 @@ def second_step_fixes(
     )
     scheduler = plane.scheduler_for(evidence.pod)
     results = solve_pod(evidence.attempt, evidence.cluster, scheduler, hints, Review())
-    fixes = [fix for fix in results if not fix.veto]
+    fixes = [fix for fix in results if not fix.reason_to_avoid]
     pod, snapshot = evidence.pod, evidence.snapshot
     if not (
         is_one_per_node(pod) or deserves_priority(pod, snapshot, None, waits_for_old_pods=False)

@@ -27,8 +27,8 @@ def _edits_for_refusal(
 ) -> Iterator[Edit]:
     if isinstance(refusal, ResourceRefusal):
         yield from _set_accepted_amounts(refusal, next_pod_of(workload, admission))
-    elif isinstance(refusal, QuotaRefusal) and not refusal.need:
-        # A `need` of 0 means that the pod omits a request or limit which the quota counts.
+    elif isinstance(refusal, QuotaRefusal) and not refusal.requested_amount:
+        # A `requested_amount` of 0 means that the pod omits a request or limit which the quota counts.
         edit = set_required_amounts_edit(refusal, workload, admission)
         if edit:
             yield edit
@@ -36,7 +36,7 @@ def _edits_for_refusal(
 
 def refused_container(refusal: ResourceRefusal, pod: Pod) -> Container | None:
     """Return the container whose resources are refused; None if the template cannot mend that."""
-    if refusal.code == "resources-invalid" and refusal.injected_container and refusal.name:
+    if refusal.code == "resources-invalid" and refusal.injected_container and refusal.object_name:
         return None  # an injected container clashes with a LimitRange's default limit
     containers = list(containers_of(pod.spec)) or [Container()]
     if len(containers) > 1 and not refusal.container:  # the limit is for the sum of the pod
@@ -57,4 +57,4 @@ def _set_accepted_amounts(refusal: ResourceRefusal, pod: Pod) -> Iterator[Edit]:
             yield SetResources(side, resource, ((container.name, quantity),))
 
 
-REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)
+REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)

@@ -60,7 +60,7 @@ def _edits_for_refusal(
     refusal: CreationRefusal, workload: Workload, admission: Admission
 ) -> Iterator[Edit]:
     """Yield the largest round size with which the claims of all missing pods fit into the quota."""
-    if not (isinstance(refusal, QuotaRefusal) and refusal.need):
+    if not (isinstance(refusal, QuotaRefusal) and refusal.requested_amount):
         return
     # The edit and its commands are those of the built-in kind.
     has_one_template = type(workload) is StatefulSet and len(workload.claim_templates) == 1
@@ -78,4 +78,4 @@ def _edits_for_refusal(
         yield ShrinkClaimTemplate(f"{gibibytes}Gi")
 
 
-REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)
+REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)

@@ -37,7 +37,7 @@ def _revise(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a harmless cut of each raised request, in place of the cuts that evict pods."""
     for put_back in _cuts_of_raised_requests(search):
         known_fixes = [fix for fix in search.fixes if _keeps_part_of_increase(fix, put_back)]
-        if any(not fix.trial.evicts for fix in known_fixes):
+        if any(not fix.trial.evicted_pods for fix in known_fixes):
             continue
         deletions = _deletion_of_stuck_pod(search)
         cut = None
@@ -47,12 +47,12 @@ def _revise(search: RemedySearch) -> Iterator[Proposal]:
             continue
         for fix in known_fixes:
             search.withdraw(fix)
-        if search.is_tested_with_change or search.outcomes is None:
+        if search.is_tested_with_change or search.outcome_simulator is None:
             yield (cut, *deletions)
         else:
             # The search would skip mere edits, if putting the request back is a fix already.
-            fix = search.outcomes.with_least_amounts(Fix((cut,)), search.pod)
-            yield fix.with_veto(forbidden_reason(fix.edits, search.pod, search.cluster))
+            fix = search.outcome_simulator.with_least_amounts(Fix((cut,)), search.pod)
+            yield fix.with_reason_to_avoid(forbidden_reason(fix.edits, search.pod, search.cluster))
 
 
 def _cuts_of_raised_requests(search: RemedySearch) -> Iterator[LowerRequest]:
@@ -115,7 +115,7 @@ def _mildest_harmless_cut(
 ) -> LowerRequest | None:
     """Return the mildest cut that works and evicts nothing; None if only `put_back` might."""
     cuts = [
-        replace(put_back, after=amount, earlier=put_back.after, precedent="")
+        replace(put_back, after=amount, request_before_increase=put_back.after, precedent_clause="")
         for amount in lower_request_amounts(put_back.resource, put_back.before)
         if amount > put_back.after
     ]

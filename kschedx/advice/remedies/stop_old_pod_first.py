@@ -108,5 +108,5 @@ def _propose_for_next_rollout(goal: GoalSearch) -> Iterator[Proposal]:
 
 REMEDY: Final = Remedy(
     propose=_propose_for_blocked_rollout,
-    against_risk={RiskCode.NO_ROLLOUT: _propose_for_next_rollout},
+    propose_by_risk={RiskCode.NO_ROLLOUT: _propose_for_next_rollout},
 )

@@ -5,7 +5,7 @@ back. A `Suspect` is one recent change, with the objects as they were before it.
 set of suspects that are to blame. A change that cannot be undone is limited instead: a new Job is
 suspended, and a new workload is scaled down.
 
-A suspect `is_own` if it changed the waiting pod's own workload. It has the earlier `revision` if a
+A suspect `is_own_workload` if it changed the waiting pod's own workload. It has the earlier `earlier_revision` if a
 pod template changed, and the earlier number of `replicas` if a workload grew.
 """
 
@@ -102,7 +102,7 @@ def steps_for_limit_range_defaults(suspects: Sequence[Suspect]) -> Iterator[Manu
             yield ManualStep(
                 f"Correct the defaults of LimitRange {changed.name}, and delete the Pending pod",
                 (Row(Label.ASK, "an administrator of the cluster"),),
-                result="its replacement gets the new defaults",
+                expected_result="its replacement gets the new defaults",
                 remedy=RemedyKind.CORRECT_VALUE,
             ).with_check(checks.manifest("limitrange", changed.key, "default and defaultRequest"))
 
@@ -113,34 +113,36 @@ class CulpritEdits(Record):
     suspect: Suspect
     pod: Pod
     cluster: ClusterView
-    plane: ControlPlane
+    control_plane: ControlPlane
     helps: Callable[[Edits], bool]
     """Says whether the pod fits, or is admitted, after some edits. It runs no simulation."""
 
     def proposals(self) -> Iterator[Edits]:
         """Yield the sets of edits to simulate. The first that works is enough."""
         suspect = self.suspect
-        if suspect.is_own:
+        if suspect.is_own_workload:
             yield from self._own_scale_down()
         elif suspect.change.code in (ChangeCode.RELABELLED, ChangeCode.CORDONED):
             if edits := self._node_edits():
                 yield edits
-        elif suspect.pods and not suspect.is_node_change:
-            yield from self._edits_of_other_workload(suspect.pods[0])
+        elif suspect.changed_pods and not suspect.is_node_change:
+            yield from self._edits_of_other_workload(suspect.changed_pods[0])
 
     def _edits_of_other_workload(self, other_pod: Pod) -> Iterator[Edits]:
         """Yield the edits for the workload of `other_pod`, which the change added or altered."""
         suspect = self.suspect
         controller = other_pod.metadata.controller
-        if is_one_per_node(other_pod) and (suspect.added or suspect.revision is None):
+        if is_one_per_node(other_pod) and (
+            suspect.added_objects or suspect.earlier_revision is None
+        ):
             return  # a DaemonSet may go back to its earlier size, but it stays on its nodes
         if controller is None:
-            if len(suspect.pods) == 1:
+            if len(suspect.changed_pods) == 1:
                 yield (DeleteBarePod(other_pod.spec.node_name, (other_pod.key,)),)
         elif workload_kind(controller).runs_to_completion:
             yield (self._suspend_job(),)
         elif (workload := template_owner(other_pod, self.cluster.snapshot)) is not None:
-            if suspect.revision is not None:
+            if suspect.earlier_revision is not None:
                 yield from self._rollback(workload)
             else:
                 yield from islice(self._scale_downs(workload, other_pod), _MAX_TRIALS)
@@ -152,14 +154,14 @@ class CulpritEdits(Record):
         `roll_back.py` proposes it.
         """
         snapshot = self.cluster.snapshot
-        if self.suspect.is_own and (workload := rollable_owner(self.pod, snapshot)):
+        if self.suspect.is_own_workload and (workload := rollable_owner(self.pod, snapshot)):
             undo = UndoRollout.of(workload, snapshot)
             return (undo,) if undo else ()
         return next(self.proposals(), ())
 
     def _own_scale_down(self) -> Iterator[Edits]:
         """Yield fewer replicas for the pod's own workload, if its scale-up is to blame."""
-        earlier_replicas = self.suspect.replicas
+        earlier_replicas = self.suspect.earlier_replicas
         workload = template_owner(self.pod, self.cluster.snapshot)
         if not (earlier_replicas and workload):
             return
@@ -179,7 +181,7 @@ class CulpritEdits(Record):
 
     def _restore_labels(self) -> Iterator[LabelNode]:
         """Yield an edit for each label that a node had before the change, and no longer has."""
-        old_nodes = [item for item in self.suspect.earlier if isinstance(item, Node)]
+        old_nodes = [item for item in self.suspect.earlier_objects if isinstance(item, Node)]
         if len(old_nodes) > _MAX_RELABELLED_NODES:
             return
         for node in old_nodes:
@@ -189,7 +191,7 @@ class CulpritEdits(Record):
 
     def _suspend_job(self) -> HoldPods:
         """Return the edit that suspends the other Job until the waiting pod has what it needs."""
-        job_pods = {pod.key: pod for pod in replicas(self.suspect.pods[0], self.cluster)}
+        job_pods = {pod.key: pod for pod in replicas(self.suspect.changed_pods[0], self.cluster)}
         running = tuple(key for key, pod in job_pods.items() if pod.spec.node_name)
         workload = rollable_owner(self.pod, self.cluster.snapshot)
         edit = HoldPods(tuple(job_pods), suggests_gate=False, running=running)
@@ -200,7 +202,7 @@ class CulpritEdits(Record):
     def _rollback(self, workload: Workload) -> Iterator[Edits]:
         """Yield the rollback of another workload, if the change is its latest revision."""
         snapshot = self.cluster.snapshot
-        if previous_revision(workload, snapshot) is self.suspect.revision:
+        if previous_revision(workload, snapshot) is self.suspect.earlier_revision:
             undo = UndoOtherRollout.of_other(workload, snapshot, self.pod.namespace)
             if undo:
                 yield (undo,)
@@ -212,7 +214,7 @@ class CulpritEdits(Record):
         scale-downs that may help are yielded, and then the one to zero replicas.
         """
         order = self._deletion_order(pod)
-        earlier_replicas = self.suspect.replicas
+        earlier_replicas = self.suspect.earlier_replicas
         if not isinstance(workload, Scalable) or workload.metadata.controller or not order:
             return
 
@@ -240,7 +242,7 @@ class CulpritEdits(Record):
 
         The result is empty if the workload is in a rollout, lacks pods, or is not simulated.
         """
-        world = World(self.plane, self.cluster.snapshot, Timing())
+        world = World(self.control_plane, self.cluster.snapshot, Timing())
         owner = owner_of(pod.metadata)
         workload = template_owner(pod, self.cluster.snapshot)
         if owner is None or workload is None or owner not in world.store.workloads:
@@ -255,11 +257,11 @@ class CulpritEdits(Record):
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a fix for each way to undo the blamed changes, and record the ways that fail."""
     culprit = search.problem.culprit
-    outcomes = search.outcomes
+    outcomes = search.outcome_simulator
     if (
         culprit is None
         or outcomes is None
-        or search.problem.is_foreseen
+        or search.problem.is_predicted
         or search.problem.ends_by_waiting
     ):
         return
@@ -268,7 +270,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
 
     def fits(edits: Edits) -> bool:
         _, after = apply_all(edits, pod, cluster)
-        return bool(search.scheduler.attempt(after.view(pod), after, dry_runs=False).winners)
+        return bool(search.scheduler.attempt(after.view(pod), after, dry_runs=False).best_nodes)
 
     was_preempted = any(change.code is ChangeCode.PREEMPTED for change in culprit.changes)
     for suspects in culprit.undo_alternatives:
@@ -277,7 +279,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
             continue  # another fix already uncordons the nodes that are needed
         fix = None
         for edits in edits_to_take_back(suspects, pod, cluster, outcomes.control_plane, fits):
-            fix = search.tested(Fix(edits, stated_kind=remedy_kind_of(edits)))
+            fix = search.simulate_fix(Fix(edits, remedy_kind_override=remedy_kind_of(edits)))
             if fix.solves_problem:
                 yield fix
                 break
@@ -289,9 +291,11 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
             search.review.reject(fix, DOES_NOT_HELP)
             if search.review.would_show(fix):
                 # The answer then says that undoing their change is no longer enough.
-                authors = [suspect.change.who for suspect in suspects]
+                authors = [suspect.change.subject_text for suspect in suspects]
                 search.review.undone_in_vain.append(join_names(authors))
-    yield from map(Fix.of_manual_step, steps_for_limit_range_defaults(culprit.causes))
+    yield from map(
+        Fix.of_manual_step, steps_for_limit_range_defaults(culprit.suspects_or_displacement)
+    )
 
 
 REMEDY: Final = Remedy(propose=_propose)

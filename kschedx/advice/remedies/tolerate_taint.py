@@ -62,8 +62,8 @@ def _tolerate_new_taints(goal: GoalSearch) -> Iterator[Edits]:
 
 
 REMEDY: Final = Remedy(
-    against_rejection={UntoleratedTaint: _tolerate_taint},
-    against_risk={
+    propose_by_rejection={UntoleratedTaint: _tolerate_taint},
+    propose_by_risk={
         RiskCode.REMOVED: _tolerate_new_taints,
         RiskCode.NO_RESTART: _tolerate_new_taints,
     },

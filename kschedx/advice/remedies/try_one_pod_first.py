@@ -26,8 +26,8 @@ def _set_partition(goal: GoalSearch) -> Iterator[Proposal]:
     # never recover.
     if (
         analysis is None
-        or analysis.worst.pods_assumed_not_to_recover
-        or len(analysis.worst.rollout.versions) != 1
+        or analysis.worst_run.pods_assumed_not_to_recover
+        or len(analysis.worst_run.rollout.versions) != 1
     ):
         return
     workload = analysis.first_version
@@ -35,4 +35,4 @@ def _set_partition(goal: GoalSearch) -> Iterator[Proposal]:
         yield (SetPartition(key_of(workload), workload.replicas - 1),)
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.STUCK: _set_partition})
+REMEDY: Final = Remedy(propose_by_risk={RiskCode.STUCK: _set_partition})

@@ -48,7 +48,7 @@ def _with_nodes_of_old_pods(search: RemedySearch) -> Iterator[Proposal]:
         further = [edit for edit in uncordons if edit not in fix.edits]
         if not further:
             continue
-        wider_fix = search.tested(Fix((*fix.edits, *further)))
+        wider_fix = search.simulate_fix(Fix((*fix.edits, *further)))
         if wider_fix.solves_problem:
             search.withdraw(fix)
             yield wider_fix
@@ -57,5 +57,5 @@ def _with_nodes_of_old_pods(search: RemedySearch) -> Iterator[Proposal]:
 
 REMEDY: Final = Remedy(
     revise=_with_nodes_of_old_pods,
-    against_rejection={NodeCordoned: _uncordon, UntoleratedTaint: _uncordon_for_taint},
+    propose_by_rejection={NodeCordoned: _uncordon, UntoleratedTaint: _uncordon_for_taint},
 )

@@ -26,8 +26,12 @@ def full_quota_refusals(
     if not snapshot.in_namespace(ResourceQuota, workload.namespace):
         return []
     refusals = workload_state(snapshot, workload, plane.server).not_created
-    # A `need` of 0 means that the pod omits a request or limit, and not that the quota is full.
-    return [refusal for refusal in refusals if isinstance(refusal, QuotaRefusal) and refusal.need]
+    # A `requested_amount` of 0 means that the pod omits a request or limit, and not that the quota is full.
+    return [
+        refusal
+        for refusal in refusals
+        if isinstance(refusal, QuotaRefusal) and refusal.requested_amount
+    ]
 
 
 def workloads_waiting_for_quotas(

@@ -69,12 +69,12 @@ class AdmissionSearch(FixSearch):
         if stuck is None:
             return usual_steps
         repairs = [check_controller()] if stuck.code == "actor-unknown" else lead_steps(stuck)
-        return *repairs, *(step for step in usual_steps if step.changes)
+        return *repairs, *(step for step in usual_steps if step.makes_change)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         """If there is no fix, suggest the command that describes the Workload."""
         step = describe_workload(self.evidence)
-        return fixes.with_check_if_empty(Check(step.confirm, step.look_for))
+        return fixes.with_check_if_empty(Check(step.confirm_command, step.look_for))
 
 
 class _InQueue(FixContext):
@@ -89,7 +89,7 @@ class _InQueue(FixContext):
         if change.item and (source := managed_by(change.item, self.evidence.snapshot)):
             # A deploy tool manages the object, and may revert a direct patch.
             rows.append(source_row(source))
-            command = NO_COMMAND if source.reverts else step.command
+            command = NO_COMMAND if source.may_revert_patches else step.command
             step = replace(step, deployed_by=source.name, command=command)
         for diff in change.diffs:
             # If there is a command, only --details shows the diff.
@@ -117,4 +117,4 @@ def _with_manifest_check(step: Step, evidence: AdmissionEvidence) -> Step:
         return step
     key = f"{target.namespace}/{target.name}"
     check = checks.manifest(target.kind.lower(), key, "the field to change")
-    return replace(step, confirm=check.command, look_for=check.look_for)
+    return replace(step, confirm_command=check.command, look_for=check.look_for)

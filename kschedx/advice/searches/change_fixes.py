@@ -21,16 +21,16 @@ class ChangeFixes(Fixes, kw_only=True):
 
     is_for_stuck_change: bool = False
     """Whether the risk is a rollout or a drain that gets stuck."""
-    runs: Mapping[Edits, RolloutRun] = field(default_factory=dict)
+    runs_by_edits: Mapping[Edits, RolloutRun] = field(default_factory=dict)
     """For the edits of each fix, the simulation of the stuck rollout with those edits."""
-    failed: tuple[FailedEdits, ...] = ()
+    failed_edits: tuple[FailedEdits, ...] = ()
     """For each kind of edits that never helped the rollout, the last attempt and why it failed."""
-    later_obstacle: Row | None = None
+    later_obstacle_row: Row | None = None
     """A line of the answer on what would stop the rollout once its first obstacle is gone."""
-    blamed: tuple[BlamedPart, ...] = ()
+    blamed_parts: tuple[BlamedPart, ...] = ()
     """The parts of the user's change that cause the risk."""
-    rows: tuple[Row, ...] = ()
-    """The lines of the answer that name the parts in `blamed`."""
+    blame_rows: tuple[Row, ...] = ()
+    """The lines of the answer that name the parts in `blamed_parts`."""
 
     @classmethod
     def of(cls, fixes: Fixes) -> Self:

@@ -5,7 +5,7 @@ request or more nodes. Each proposal becomes a `ProposedEdits`: the user's whole
 again with those edits. Those that work give a `Fix`. Start reading at `solve_goal`.
 
 `goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck.
-`worst` is the run with the worst order of events. The `subjects` of a simulated world are the
+`worst_run` is the run with the worst order of events. The `target_workloads` of a simulated world are the
 workloads that the user's change writes. A remedy `revise`s the fixes once all have been proposed.
 """
 
@@ -63,7 +63,7 @@ _MAX_REFUSED_WORKLOADS: Final = 2
 
 def has_remedies(code: RiskCode) -> bool:
     """Return whether any remedy may remove a risk of this kind."""
-    return any(code in remedy.against_risk for remedy in remedies(with_risks=True))
+    return any(code in remedy.propose_by_risk for remedy in remedies(with_risks=True))
 
 
 class ChangeRemedySearch(RemedySearch):
@@ -79,9 +79,9 @@ class ChangeRemedySearch(RemedySearch):
         self.review = review
         self.fixes = goal.working_fixes
         self.problem = goal.problem
-        self.pod = goal.pod()
-        self.outcomes = OutcomeSimulator(goal.run.scenario.control_plane, goal.cluster)
-        self.wants_details = goal.wants_all
+        self.pod = goal.typical_pod()
+        self.outcome_simulator = OutcomeSimulator(goal.run.scenario.control_plane, goal.cluster)
+        self.wants_details = goal.wants_details
 
     @property
     def scheduler(self) -> Scheduler:
@@ -95,12 +95,12 @@ class ChangeRemedySearch(RemedySearch):
 
     @property
     def has_old_pods_in_the_way(self) -> bool:
-        return self.goal.rollout is not None and bool(self.goal.rollout.worst.old_pods)
+        return self.goal.rollout is not None and bool(self.goal.rollout.worst_run.old_pods)
 
     @property
     def waits_for_volume(self) -> bool:
-        rollout = self.goal.rollout.worst if self.goal.rollout else None
-        return rollout is not None and any(map(rollout.blocking_volumes, rollout.not_ready))
+        rollout = self.goal.rollout.worst_run if self.goal.rollout else None
+        return rollout is not None and any(map(rollout.blocking_volumes, rollout.unavailable_pods))
 
     def outcome(self, edits: Edits, wanted: WantedOutcome = WantedOutcome.ANY) -> Outcome | None:
         tried = self.goal.simulate(ProposedEdits(edits))
@@ -116,7 +116,9 @@ class ChangeRemedySearch(RemedySearch):
         if isinstance(edit, NodeEdit) and edit.node in self._changed_nodes:
             return False  # the change closes or removes that node on purpose
         if isinstance(edit, ReduceReplicas):
-            return goal.owner in goal.run.world.subjects  # the workloads that the change writes
+            return (
+                goal.owner in goal.run.world.target_workloads
+            )  # the workloads that the change writes
         if isinstance(edit, PodEdit) and not goal.has_editable_template:
             return False
         investigation = self.problem.investigation
@@ -129,7 +131,7 @@ class ChangeRemedySearch(RemedySearch):
 
     def note_failure(self, code: str, message: str, reason: str) -> None:
         codes = (code,)
-        self.goal.impossible[codes] = FailedEdits(codes, message, reason)
+        self.goal.insufficient_edits[codes] = FailedEdits(codes, message, reason)
 
 
 class ChangeSolver(Solver[ProposedEdits]):
@@ -158,7 +160,7 @@ class ChangeSolver(Solver[ProposedEdits]):
             ):
                 continue
             # A simulation is costly, so skip a fix for which the answer has no place left.
-            if goal.drain or would_be_shown(goal.kind_of(proposed), goal.working_fixes):
+            if goal.drain or would_be_shown(goal.remedy_kind_of(proposed), goal.working_fixes):
                 yield proposed
             else:
                 self.review.reject(Fix(proposed.edits), NO_PLACE)
@@ -172,13 +174,13 @@ class ChangeSolver(Solver[ProposedEdits]):
         if step := proposal.manual_step:
             # The step comes from a diagnosis, which cannot know that the change closes or removes
             # nodes on purpose. So it is only offered if the change leaves the nodes alone.
-            if step.changes and not step.edits and not changed_nodes(self.goal):
+            if step.makes_change and not step.edits and not changed_nodes(self.goal):
                 self.manual_steps.append(Fix.of_manual_step(self._without_premature_commands(step)))
             return None
-        if proposal.veto:
+        if proposal.reason_to_avoid:
             return None
         return ProposedEdits(
-            proposal.edits, source_fix=proposal, is_exact=proposal.outcome is not None
+            proposal.edits, source_fix=proposal, has_final_amounts=proposal.outcome is not None
         )
 
     def _without_premature_commands(self, step: ManualStep) -> ManualStep:
@@ -189,9 +191,13 @@ class ChangeSolver(Solver[ProposedEdits]):
         investigation = self.goal.investigation
         # Without a diagnosed pod, the name is "", which every command mentions: all are dropped.
         pod_name = investigation.evidence.pod.name if investigation else ""
-        if step.in_template or step.deleted_pods or step.command.mentions(pod_name):
+        if step.changes_template or step.deleted_pods or step.command.mentions(pod_name):
             step = replace(step, command=NO_COMMAND)
-        return replace(step, confirm=NO_COMMAND) if step.confirm.mentions(pod_name) else step
+        return (
+            replace(step, confirm_command=NO_COMMAND)
+            if step.confirm_command.mentions(pod_name)
+            else step
+        )
 
     def replay(self, proposed: ProposedEdits) -> Fix | None:
         """Return the fix that the proposal gives; None if its edits do not work.
@@ -211,58 +217,62 @@ class ChangeSolver(Solver[ProposedEdits]):
         edits = proposed.edits
         is_enough = partial(goal.is_as_good, proposed)
         # The amounts stay if the remedy has built the whole scenario, or has minimized them itself.
-        if not (proposed.scenario or proposed.is_exact):
-            reader = goal.run.result.reader
+        if not (proposed.scenario or proposed.has_final_amounts):
+            reader = goal.run.result.effect_reader
             wanted_pods = sum(
-                reader.effect(each.owner).wanted for each in (goal, *goal.same_cause_goals)
+                reader.effect_on(each.owner).wanted for each in (goal, *goal.same_cause_goals)
             )
             edits = fit_amounts(edits, is_enough, wanted_pods)
         if not (edits and is_enough(edits)):
             self._record_failure(proposed)
             return None
-        if any(map(is_deep_cut, edits)) and not (goal.rollout or goal.run.world.subjects):
+        if any(map(is_deep_cut, edits)) and not (goal.rollout or goal.run.world.target_workloads):
             # Nobody halves the request of a sound workload to get through a drain.
             self.review.reject(Fix(proposed.edits), DEEP_CUT)
             return None
 
-        new_pods = goal.rollout and goal.rollout.worst.new_pods
-        pod = new_pods[0].pod if new_pods else goal.pod(proposed.owner)
+        new_pods = goal.rollout and goal.rollout.worst_run.new_pods
+        pod = new_pods[0].pod if new_pods else goal.typical_pod(proposed.owner)
 
         def outcome_of(variant: Edits) -> Outcome:
             return goal.simulate(replace(proposed, edits=variant)).outcome
 
         rows = list(highest_request_rows(edits, is_enough, outcome_of, pod, goal.cluster))
         lasting_edits = (
-            edits if proposed.is_exact else self._edits_that_last(replace(proposed, edits=edits))
+            edits
+            if proposed.has_final_amounts
+            else self._edits_that_last(replace(proposed, edits=edits))
         )
         if lasting_edits != edits:
             edits = lasting_edits
             rows.append(NEXT_ROLLOUT_NOTE)
-        fix = goal.tested(replace(proposed, edits=edits)).with_rows(*rows)
-        if not (fix.veto or any(other.edits == edits for other in goal.working_fixes)):
+        fix = goal.simulate_fix(replace(proposed, edits=edits)).with_rows(*rows)
+        if not (fix.reason_to_avoid or any(other.edits == edits for other in goal.working_fixes)):
             goal.working_fixes.append(fix)
         return fix
 
     def _record_failure(self, proposed: ProposedEdits) -> None:
         """Remember how a rollout ends with edits that do not help, so that the report can tell."""
-        rollout = self.goal.simulate(proposed).first_failing.rollout
+        rollout = self.goal.simulate(proposed).for_first_failing_workload.rollout
         if rollout is None:
             return
         failure = Fix(proposed.edits)
         codes = failure.codes
-        self.goal.failed[codes] = FailedEdits(codes, failure.message, rollout.run.how_it_ends)
+        self.goal.failed_edits[codes] = FailedEdits(
+            codes, failure.message, rollout.run_report.how_it_ends
+        )
 
     def _edits_that_last(self, proposed: ProposedEdits) -> Edits:
         """Return the proposed edits, with a lower request if the next rollout needs that."""
         goal = self.goal
         lowers_request = isinstance(proposed.edits[0], LowerRequest)
-        # `next_rollout` is what stops the rollout after this one, or None if nothing does.
-        if not lowers_request or goal.simulate(proposed).next_rollout is None:
+        # `next_rollout_stop` is what stops the rollout after this one, or None if nothing does.
+        if not lowers_request or goal.simulate(proposed).next_rollout_stop is None:
             return proposed.edits
 
         def lasts(edits: Edits) -> bool:
             works = goal.is_as_good(proposed, edits)
-            return works and goal.simulate(replace(proposed, edits=edits)).next_rollout is None
+            return works and goal.simulate(replace(proposed, edits=edits)).next_rollout_stop is None
 
         return find_lasting_cut(proposed.edits, lasts)
 
@@ -270,28 +280,28 @@ class ChangeSolver(Solver[ProposedEdits]):
         """Return whether a fix is good enough to come first, so that later ones get less work."""
         if self.goal.drain is not None:
             return len(fix.edits) == 1  # a later proposal may show that a step is needless
-        return fix.solves_problem and (self.goal.rollout is None or not any(fix.losses()))
+        return fix.solves_problem and (self.goal.rollout is None or not any(fix.count_losses()))
 
 
 def solve_goal(goal: GoalSearch, review: Review) -> list[Fix]:
     """Return the candidates for one goal. Those that are harmful or not simulated come last."""
     candidates = [*_fix_without_culprits(goal, review), *_fixes_for_refused_pods(goal, review)]
     analysis = goal.rollout
-    if analysis and analysis.run.refusals:
+    if analysis and analysis.run_report.refusals:
         # The API server refuses new pods. The remedies are only asked if other pods are not Ready
         # either, and ending the refusal is not enough.
-        is_only_refused = not analysis.worst.not_ready
+        is_only_refused = not analysis.worst_run.unavailable_pods
         if is_only_refused or any(fix.solves_problem for fix in candidates):
             return candidates
 
     searched = _search_remedies(goal, review)
-    working = [fix for fix in searched if fix.is_simulated and not fix.veto]
+    working = [fix for fix in searched if fix.is_simulated and not fix.reason_to_avoid]
     candidates += working
     # The block ends early if it uses up its allowance of work.
     with Allowance(SearchKind.FURTHER_FIXES):
         for edits in _edits_worth_extending(goal, working, review):
             candidates += _fixes_without_losses(goal, edits, candidates, review)
-    return [*candidates, *(fix for fix in searched if fix.veto or not fix.is_simulated)]
+    return [*candidates, *(fix for fix in searched if fix.reason_to_avoid or not fix.is_simulated)]
 
 
 def _fix_without_culprits(goal: GoalSearch, review: Review) -> Iterator[Fix]:
@@ -307,7 +317,7 @@ def _fix_without_culprits(goal: GoalSearch, review: Review) -> Iterator[Fix]:
     change = template_change_of(goal.risk, goal.without_edits.result)
     if edit := LeavePartsOut.of(goal.risk.obstacles, change):
         source = Fix((edit,)).with_rows(*edit.diff_rows)
-        proposed = ProposedEdits(source.edits, source_fix=source, is_exact=True)
+        proposed = ProposedEdits(source.edits, source_fix=source, has_final_amounts=True)
         yield from filter(None, [ChangeSolver(goal, review).replay(proposed)])
 
 
@@ -316,14 +326,14 @@ def _search_remedies(goal: GoalSearch, review: Review) -> list[Fix]:
     code = goal.risk.code
     # Only a recovery helps pods that are not Ready already, and no simulation can show one.
     awaits_recovery = goal.rollout is not None and bool(
-        goal.rollout.worst.pods_assumed_not_to_recover
+        goal.rollout.worst_run.pods_assumed_not_to_recover
     )
     lacks_pods = code in (*RISKS_OF_MISSING_PODS, RiskCode.REMOVED) and not awaits_recovery
     remedy_search = ChangeRemedySearch(goal, review) if lacks_pods else None
 
     def proposals() -> Iterator[Proposal]:
         for remedy in remedies(with_risks=True):
-            if against_risk := remedy.against_risk.get(code):
+            if against_risk := remedy.propose_by_risk.get(code):
                 yield from against_risk(goal)
             if remedy_search:
                 yield from remedy.propose(remedy_search)
@@ -333,7 +343,7 @@ def _search_remedies(goal: GoalSearch, review: Review) -> list[Fix]:
             for remedy in remedies():
                 yield from remedy.revise(remedy_search)
 
-    limits = SearchLimits(max_per_kind=1, with_details=goal.wants_all)
+    limits = SearchLimits(max_per_kind=1, with_details=goal.wants_details)
     candidates = []
     for source in (proposals(), revisions()):
         solver = ChangeSolver(goal, review, source)
@@ -345,18 +355,20 @@ def _search_remedies(goal: GoalSearch, review: Review) -> list[Fix]:
     return [
         candidate
         for candidate in candidates
-        if candidate.veto or not candidate.is_simulated or candidate.edits in kept
+        if candidate.reason_to_avoid or not candidate.is_simulated or candidate.edits in kept
     ]
 
 
 def _drop_needless_manual_steps(candidates: Sequence[Fix], problem: Problem) -> Iterator[Fix]:
     """Yield the candidates, without the manual steps that a simulated fix makes needless."""
-    simulated_kinds = {fix.remedy_kind for fix in candidates if fix.solves_problem and not fix.veto}
+    simulated_kinds = {
+        fix.remedy_kind for fix in candidates if fix.solves_problem and not fix.reason_to_avoid
+    }
     for candidate in candidates:
         step = candidate.manual_step
         if step is None:
             yield candidate
-        elif step.in_template or step.remedy in simulated_kinds:
+        elif step.changes_template or step.remedy in simulated_kinds:
             continue  # a remedy has tested such an edit, and has its amounts
         elif not problem.waits_for_old_pods:
             yield candidate
@@ -377,7 +389,7 @@ def _fixes_for_refused_pods(goal: GoalSearch, review: Review) -> Iterator[Fix]:
         # For a blocked drain, it is the refusals behind the blocked pods that count.
         refusals = {}
         for key in blockers.pod_by_budget:
-            refusals.update(blockers.stuck.refusals(key))
+            refusals.update(blockers.stuck_run.refusals(key))
     # If a webhook has lost its pod, it is that pod which needs the fix.
     owners = (
         owner for owner, refusal in refusals.items() if not isinstance(refusal, EndpointRefusal)
@@ -426,7 +438,9 @@ def _fixes_without_losses(
     losses = (
         risk
         for risk in with_edits.risks
-        if risk.effect and risk.effect.is_harmed and (only_adds_flags or risk.effect.ends_down)
+        if risk.effect
+        and risk.effect.is_harmed
+        and (only_adds_flags or risk.effect.ends_with_no_ready_pod)
     )
     loss = next(losses, None)
     if loss is None:
@@ -442,10 +456,10 @@ def _fixes_without_losses(
         if fix is None:
             continue
         run = loss_goal.simulate(replace(proposal, edits=fix.edits)).run
-        steps = *steps_for_edits(fix.edits, goal.pod(), goal.cluster), *base.proposed.steps
+        steps = *steps_for_edits(fix.edits, goal.typical_pod(), goal.cluster), *base.proposed.steps
         combined = ProposedEdits(
             (*fix.edits, *base.proposed.edits), scenario=run.scenario, steps=steps
         )
         is_new = all(combined.edits != other.edits for other in known)
         if is_new and goal.simulate(combined).reaches_goal:
-            yield goal.tested(combined)
+            yield goal.simulate_fix(combined)

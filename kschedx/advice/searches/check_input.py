@@ -25,7 +25,7 @@ from kschedx.model.cluster.wording.command_line import (
 
 _SET_NODES: Final = ManualStep(
     "Set --nodes, if your cluster has more nodes",
-    result="the check assumes that many",
+    expected_result="the check assumes that many",
     repairs_cause=True,  # the missing nodes are only an assumption
     remedy=RemedyKind.ADD_MACHINES,
 )
@@ -47,7 +47,9 @@ class AssumedClusterSearch(SearchWithCorrections):
         candidates = list(super().propose(review))
         yield from candidates
         # A fix that needs someone else's consent, such as adding nodes, points to the cluster.
-        if self.lacks_node or any(fix.needs_consent and not fix.veto for fix in candidates):
+        if self.lacks_node or any(
+            fix.needs_consent and not fix.reason_to_avoid for fix in candidates
+        ):
             yield Fix.of_manual_step(_SET_NODES)
 
 

@@ -36,24 +36,24 @@ class SearchWithCorrections(WrappedSearch):
         for candidate in self.inner.propose(review):
             # The author may really want the new ConfigMap or Secret key, and only has to create it.
             provides_keys = candidate.solves_problem and set(candidate.codes) == {ProvideKeys.code}
-            yield replace(candidate, keeps_purpose=provides_keys and corrected.may_be_meant)
+            yield replace(candidate, keeps_change_intent=provides_keys and corrected.may_be_meant)
             has_whole_fix |= _is_whole_fix(candidate, review)
 
-        # `take_back` tries the change without the blamed parts. That simulates it all again, so it
+        # `test_leaving_out` tries the change without the blamed parts. That simulates it all again, so it
         # is done only if no fix above is enough, or if those parts get another command stuck.
         needs_last_resort = not corrected.mistake_fixes and (
             corrected.blocks_other_command or not has_whole_fix
         )
-        if corrected.take_back and needs_last_resort:
-            yield from corrected.take_back()
+        if corrected.test_leaving_out and needs_last_resort:
+            yield from corrected.test_leaving_out()
 
 
 def _is_whole_fix(candidate: Fix, review: Review) -> bool:
     """Return whether a candidate removes the risk for all workloads, is harmless, and is shown."""
     is_harmless = not (
-        candidate.veto
+        candidate.reason_to_avoid
         or candidate.trial.price.drawbacks
         or candidate.trial.still_at_risk
-        or any(candidate.losses())
+        or any(candidate.count_losses())
     )
     return candidate.counts_as_solution and is_harmless and review.would_show(candidate)

@@ -26,18 +26,22 @@ def pass_dead_nodes(goal: GoalSearch) -> Iterator[Fix]:
     """Yield the fix, if the simulated rollout then updates every node that is up."""
     if goal.rollout is None or goal.working_fixes:
         return
-    run = goal.rollout.worst
+    run = goal.rollout.worst_run
     item = run.item
     down = len(run.on_dead_nodes)
-    up = run.wanted - len(set(run.on_dead_nodes).difference(run.skipped_dead_nodes))
-    if not (down and item.has_simple_rollout) or run.updated >= up:
+    up = run.desired_count - len(set(run.on_dead_nodes).difference(run.skipped_dead_nodes))
+    if not (down and item.has_simple_rollout) or run.updated_available_count >= up:
         return
     # That many of the other nodes are updated at a time as if no node were down.
-    limit = down + item.max_unavailable_of(run.wanted)
+    limit = down + item.max_unavailable_of(run.desired_count)
     change = item.with_higher_max_unavailable(limit)
     if change is None:
         return
-    proposed = ProposedEdits((ChangeStrategy(ObjectIdentity.of(item), change),), is_exact=True)
+    proposed = ProposedEdits(
+        (ChangeStrategy(ObjectIdentity.of(item), change),), has_final_amounts=True
+    )
     rollout = goal.simulate(proposed).rollout
-    if rollout is not None and rollout.worst.updated == up:
-        yield goal.tested(proposed).with_rows(*skipped_node_rows(rollout.worst, Label.NOTE))
+    if rollout is not None and rollout.worst_run.updated_available_count == up:
+        yield goal.simulate_fix(proposed).with_rows(
+            *skipped_node_rows(rollout.worst_run, Label.NOTE)
+        )

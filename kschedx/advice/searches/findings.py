@@ -76,10 +76,10 @@ def _search_for_harm(facts: HarmByApply, _: OriginCache) -> FixSearch | None:
     risks = facts.risks
     if not (risks and has_remedies(risks[0].code) and risks[0].effect):
         return None
-    change = replace(applied.scenario.change(), subjects=frozenset(facts.changed))
+    change = replace(applied.scenario.change(), target_workloads=frozenset(facts.changed))
     simulated = PlainChange(applied.control_plane, applied.with_non_workloads, change).simulate()
     goal = GoalSearch(
-        risks[0], simulated, AssessmentOptions(before=applied.before), risks, wants_all=False
+        risks[0], simulated, AssessmentOptions(before=applied.before), risks, wants_details=False
     )
     return ChangeSearch.of_goal(goal)
 
@@ -87,16 +87,16 @@ def _search_for_harm(facts: HarmByApply, _: OriginCache) -> FixSearch | None:
 def _search_for_pending_pods(facts: PodsWithoutNode, cache: OriginCache) -> FixSearch:
     """Return the search for new pods that get no node."""
     target = facts.pending.target
-    # `not_created` counts the workload's pods that do not exist yet, and will need a node too.
-    if facts.not_created > MAX_PODS_IN_CLUSTER:  # no number of nodes would help
+    # `uncreated_pod_count` counts the workload's pods that do not exist yet, and will need a node too.
+    if facts.uncreated_pod_count > MAX_PODS_IN_CLUSTER:  # no number of nodes would help
         step = ManualStep(
             "Ask for fewer pods",
             (Row(Label.NOTE, f"Kubernetes supports at most {MAX_PODS_IN_CLUSTER} in a cluster"),),
-            result="no pod is left without a node",
+            expected_result="no pod is left without a node",
             remedy=RemedyKind.FEWER_REPLICAS,
         )
         return KnownFixes([step])
-    if target.change == SCALED and (search := _search_for_stuck_rollout(facts.applied, target)):
+    if target.difference == SCALED and (search := _search_for_stuck_rollout(facts.applied, target)):
         return search
     return NewPodSearch(facts, cache.outcomes(facts.applied))
 
@@ -124,15 +124,18 @@ def _search_for_stuck_rollout(applied: SimulatedApply, target: Target) -> FixSea
     """Simulate the target's rollout, and return its search; None unless it gets stuck."""
     if target.rollable is None:
         return None
-    new_or_scaled = tuple(workloads_of(applied.new_or_scaled))
+    new_or_scaled = tuple(workloads_of(applied.new_or_scaled_targets))
     rollout = Rollout(
-        applied.control_plane, applied.with_non_workloads, [target.rollable], also=new_or_scaled
+        applied.control_plane,
+        applied.with_non_workloads,
+        [target.rollable],
+        other_workloads=new_or_scaled,
     )
     simulated = rollout.simulate()
     if simulated.succeeds:
         return None
     goal = GoalSearch.of_rollout(RolloutAnalysis.of_run(simulated))
-    return ChangeSearch.of_goal(replace(goal, wants_all=False))
+    return ChangeSearch.of_goal(replace(goal, wants_details=False))
 
 
 def _search_for_node_name(facts: WrongNodeName, cache: OriginCache) -> FixSearch | None:
@@ -161,7 +164,7 @@ def _search_for_node_name(facts: WrongNodeName, cache: OriginCache) -> FixSearch
 
     fixes = []
     for edit in edits:
-        candidate = outcomes.tested(Fix((edit,)), pod)
+        candidate = outcomes.simulate_fix(Fix((edit,)), pod)
         if candidate.solves_problem:
             steps = steps_for_edits(candidate.edits, pod, cluster)
             fixes.append(without_commands_on_pod(candidate.with_steps(steps), pod))

@@ -93,7 +93,7 @@ class HelmSearch(WrappedSearch):
         That is the last upgrade that renders one of the issue's objects, or else the last in one of
         their namespaces, or else the last of all.
         """
-        commands = [end.command for end in reversed(self.run.ends)]
+        commands = [end.command for end in reversed(self.run.command_ends)]
         upgrades = [command.upgrade for command in commands if isinstance(command, RenderingPhase)]
         objects = self.issue.objects
         namespaces = {name.namespace for name in objects}
@@ -105,8 +105,10 @@ class HelmSearch(WrappedSearch):
     def propose(self, review: Review) -> list[Fix]:
         """Return the candidates that work with Helm, then those it would undo, then the harmful."""
         proposed = list(self.inner.propose(review))
-        vetoed = [fix for fix in proposed if fix.veto]
-        promising = (fix for fix in proposed if not fix.veto and review.is_worth_simulating(fix))
+        vetoed = [fix for fix in proposed if fix.reason_to_avoid]
+        promising = (
+            fix for fix in proposed if not fix.reason_to_avoid and review.is_worth_simulating(fix)
+        )
         candidates = review.apply_rules(fix.context.deliver(fix) for fix in promising)
         if self._search is None:  # a rollback or an uninstall, which takes no values
             kept = (fix for fix in candidates if KeepObject.code not in fix.codes)
@@ -173,7 +175,7 @@ class _ValueSearch(Record, dict=True):
             yield from filter(None, [self._with_arguments(Fix((edit,)), (_REUSE_VALUES_FLAG,))])
         # If no field of a manifest is known to be at fault, a changed value may still be.
         is_unexplained = not corrected.mistake_fixes and not any(
-            part.path for part in corrected.parts
+            part.path for part in corrected.corrected_parts
         )
         is_unexplained_mistake = is_unexplained and self.issue.code in _UNINTENDED_RISKS
         if is_unexplained_mistake or is_namespace_loss(self.issue):
@@ -243,7 +245,7 @@ class _ValueSearch(Record, dict=True):
         That is so if the value is right, and the template misplaces it or fails to quote it.
         """
         intended_paths: set[tuple[str, ...]] = set()
-        for end in self.run.ends:
+        for end in self.run.command_ends:
             for write in end.request.refused_writes:
                 # `meant` is the path at which the refused field probably belongs.
                 paths = (
@@ -328,13 +330,15 @@ class _ValueSearch(Record, dict=True):
         charge_work(Units.CHART_RENDERED)
         arguments_by_line = {self.upgrade.line: arguments}
         script = self.run.scenario.with_action(ends_with=None, helm_arguments=arguments_by_line)
-        workloads = map(self.run.world.initial.store.workloads.get, self.run.subjects)
+        workloads = map(self.run.world.initial.store.workloads.get, self.run.changed_workloads)
         _, cluster = apply_all(edits, Pod(), script.cluster)
         if cluster is not script.cluster:
             # The workloads that the command writes stay as they were: only the arguments edit them.
             snapshot = cluster.snapshot.with_objects(filter(None, workloads))
             script = replace(script, snapshot=snapshot)
-        trial = assess(script, replace(self.result.options, undo=False, lists_obstacles=False))
+        trial = assess(
+            script, replace(self.result.options, simulates_rollback=False, lists_obstacles=False)
+        )
         return (
             trial if is_issue_gone(self.issue, self.result.assessment, trial.assessment) else None
         )
@@ -425,8 +429,8 @@ def _patch_of(step: Step, cluster: Snapshot) -> Sequence[Operation]:
     edit = step.edit
     if edit is None:
         return step.patch
-    replicas = edit.replicas if isinstance(edit, KeepReplicas) else edit.scales_to
-    is_autoscaled = edit.scales_to and step.target and scaler_of(step.target, cluster)
+    replicas = edit.replicas if isinstance(edit, KeepReplicas) else edit.new_replica_count
+    is_autoscaled = edit.new_replica_count and step.target and scaler_of(step.target, cluster)
     if replicas is not None and not is_autoscaled:
         return ({"op": "add", "path": "/spec/replicas", "value": replicas},)
     return step.patch
@@ -434,7 +438,7 @@ def _patch_of(step: Step, cluster: Snapshot) -> Sequence[Operation]:
 
 def _annotation_step(edit: KeepObject) -> Step:
     """Return the step that annotates objects, so that an upgrade leaves them in the cluster."""
-    annotation = str(HELM.keep[0])
+    annotation = str(HELM.keep_options[0])
     commands = []
     for correction in edit.corrections:
         name = correction.name

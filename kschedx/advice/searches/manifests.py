@@ -40,8 +40,8 @@ def with_corrected_origins(
 
     An issue that has corrections is returned with the corrected field as its first suspect.
     """
-    control_plane = result.worst.scenario.control_plane
-    options = replace(result.options, undo=False, lists_obstacles=False)
+    control_plane = result.worst_run.scenario.control_plane
+    options = replace(result.options, simulates_rollback=False, lists_obstacles=False)
 
     def assess_plan(changed: ApplyPlan) -> ChangeResult:
         applied = ManifestApply.of(changed, control_plane).simulate()
@@ -88,7 +88,7 @@ def _removes_issue(fix: Fix, issue: Issue, change: CorrectableChange) -> bool:
     """Return whether a fix that was found for another issue also removes `issue`."""
     if not isinstance(edit := fix.edits[0], CorrectChange):
         return False
-    trial = change.trial(edit.corrections, in_all_orders=True)
+    trial = change.assess_with(edit.corrections, in_all_orders=True)
     return is_issue_gone(issue, change.result.assessment, trial.assessment)
 
 
@@ -113,28 +113,30 @@ def _blame_corrected_field(
     origin = issue.origin
     if not (origin and corrected and corrected.mistake_fixes):
         return issue, None
-    suspects = origin.suspects
-    if corrected.parts:
+    suspects = origin.suspect_fields
+    if corrected.corrected_parts:
         # A correction may be for several objects and issues. Prefer a field of this one.
         at_fault = FaultLocation(issue, result)
         part = min(
-            corrected.parts,
-            key=lambda part: (part.name != origin.object, not at_fault.has_part(part)),
+            corrected.corrected_parts,
+            key=lambda part: (part.object_name != origin.object, not at_fault.is_touched_by(part)),
         )
         # Each of several obstacles points at its own culprit already.
         risks = (risk for risk in result.assessment.risks if risk.workload == origin.object)
         is_one_of_several = any(len(risk.obstacles) > 1 for risk in risks)
         if (
             part.path
-            and part.new is not None
-            and (at_fault.has_part(part) or not is_one_of_several)
+            and part.new_value is not None
+            and (at_fault.is_touched_by(part) or not is_one_of_several)
         ):
             suspects = (_as_suspect_field(part), *suspects)
-    return replace(issue, origin=replace(origin, suspects=suspects)), corrected
+    return replace(issue, origin=replace(origin, suspect_fields=suspects)), corrected
 
 
 def _as_suspect_field(part: ChangePart) -> SuspectField:
     """Return the place in its manifest of a field that the user has changed."""
-    manifest = part.write.named and part.write.named.manifest
+    manifest = part.write.requested_object and part.write.requested_object.manifest
     address = resolve_path_keys(manifest, part.path)
-    return SuspectField(address, object=part.name, hides_value=not part.may_show(part.new))
+    return SuspectField(
+        address, object=part.object_name, hides_value=not part.may_show(part.new_value)
+    )

@@ -91,7 +91,7 @@ class NewPodSearch(FixSearch):
     def propose(self, review: Review) -> list[Fix]:
         scheduler = self.finding.pending.first_pod.scheduler
         search = NewPodRemedySearch(review, scheduler, self.outcomes)
-        search.more_pods = self.finding.not_created
+        search.more_pods = self.finding.uncreated_pod_count
         context = _ForNewPod(self._scope)
         fixes = (replace(fix, context=context) for fix in search.solve())
         return list(map(self._extend_to_other_workloads, fixes))
@@ -99,7 +99,7 @@ class NewPodSearch(FixSearch):
     def _extend_to_other_workloads(self, candidate: Fix) -> Fix:
         """Extend an edit of the template to the other workloads that have the same cause."""
         others = self.finding.with_same_diagnosis
-        if candidate.veto or not (others and candidate.solves_problem):
+        if candidate.reason_to_avoid or not (others and candidate.solves_problem):
             return candidate
         edits_by_target = [(target, self._edits_for(target, candidate)) for target in others]
         edited = [(target, edits) for target, edits in edits_by_target if edits]
@@ -135,7 +135,9 @@ class NewPodSearch(FixSearch):
         scenario = PlainChange(control_plane, edited_cluster.snapshot, applied.scenario.change())
         edited = [(self._target, edits), *others]
         for target, target_edits in edited:
-            scenario = scenario.amended(target.owner, partial(apply_to_workload, target_edits))
+            scenario = scenario.with_amended_workload(
+                target.owner, partial(apply_to_workload, target_edits)
+            )
 
         with Allowance(SearchKind.ROLLOUT_OF_FIX):
             store = scenario.simulate().world.store
@@ -211,7 +213,7 @@ def scope_for_target(scope: FixScope, target: Target, applied: SimulatedApply) -
     )
     pod = replace(scope.pod, metadata=replace(scope.pod.metadata, owner_references=(owner,)))
     cluster = scope.cluster.with_objects([cron_job])
-    return scope_for(pod, cluster, is_new_pod=True, baseline=scope.baseline)
+    return scope_for(pod, cluster, is_new_pod=True, outcome_without_fix=scope.outcome_without_fix)
 
 
 def without_commands_on_pod(fix: Fix, pod: Pod) -> Fix:
@@ -227,8 +229,10 @@ def without_commands_on_pod(fix: Fix, pod: Pod) -> Fix:
         if step.edit and step.edit.cost is Cost.NODE_ADDED:
             steps.append(step)  # it adds nodes, so its commands do not name the pod
             continue
-        needs_pod = pod.key in (*step.deleted_pods, step.checked_pod)
+        needs_pod = pod.key in (*step.deleted_pods, step.required_pending_pod)
         steps.append(
-            replace(step, command=NO_COMMAND if needs_pod else step.command, confirm=NO_COMMAND)
+            replace(
+                step, command=NO_COMMAND if needs_pod else step.command, confirm_command=NO_COMMAND
+            )
         )
     return fix.with_steps(steps)

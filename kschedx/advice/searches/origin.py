@@ -107,7 +107,7 @@ def _search_for(origin: RiskOrigin, cache: OriginCache | None) -> FixSearch:
     if isinstance(facts, RefusedChange):
         fix = _fix_for_refused_field(facts, origin.object, cache)
         tested = fix and _tested(fix, origin, cache)
-        return KnownFixes(with_keep_old_value(facts.refused, tested))
+        return KnownFixes(with_keep_old_value(facts.refused_field, tested))
     if facts is None or cache is None or type(facts) in MANUAL_FIXES_BY_FACTS:
         fixes = manual_fixes_for_origin(origin)
         return KnownFixes([_tested(fix, origin, cache) for fix in fixes])
@@ -153,11 +153,11 @@ def corrected_values(
     if isinstance(facts, BudgetNeverAllows):
         is_budget_at_fault = origin.object == ObjectName.of(facts.budget)
         # With a single pod, allowing an eviction means downtime, so that is no simple correction.
-        return _ONE_EVICTION if is_budget_at_fault and facts.pods > 1 else ()
-    if isinstance(facts, RefusedChange) and facts.refused.remedy:
+        return _ONE_EVICTION if is_budget_at_fault and facts.pod_count > 1 else ()
+    if isinstance(facts, RefusedChange) and facts.refused_field.remedy:
         fix = _fix_for_refused_field(facts, origin.object, cache)
         if fix and not (fix.is_simulated or fix.commands):
-            return facts.refused.remedy.values
+            return facts.refused_field.remedy.values
     return ()
 
 
@@ -165,7 +165,9 @@ def _fix_for_refused_field(
     facts: RefusedChange, name: ObjectName, cache: OriginCache | None
 ) -> Fix | None:
     """Return the fix for a refused field: a simulated workaround, or else a manual step, if any."""
-    return fix_for_refused_field(facts.refused, cache.workarounds.get(name) if cache else None)
+    return fix_for_refused_field(
+        facts.refused_field, cache.workarounds.get(name) if cache else None
+    )
 
 
 def _with_present_ready_count(fix: Fix, name: ObjectName, applied: SimulatedApply) -> Fix:

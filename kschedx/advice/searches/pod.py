@@ -120,7 +120,9 @@ class PodSearch(FixSearch):
     def _context(self) -> InCluster:
         evidence = self.evidence
         baseline = evidence.waiting_outcome
-        scope = scope_for(evidence.pod, evidence.cluster, unit=evidence.unit, baseline=baseline)
+        scope = scope_for(
+            evidence.pod, evidence.cluster, unit=evidence.display_unit, outcome_without_fix=baseline
+        )
         return _ForWaitingPod(
             scope, self.outcomes, problem=self.problem, names_victims=self.names_victims
         )
@@ -135,8 +137,8 @@ class PodSearch(FixSearch):
     def _candidates(self, review: Review) -> Iterator[Fix]:
         search = self._remedy_search(review)
         candidates = search.solve()
-        yield from (fix for fix in candidates if fix.veto)
-        allowed = [fix for fix in candidates if not fix.veto]
+        yield from (fix for fix in candidates if fix.reason_to_avoid)
+        allowed = [fix for fix in candidates if not fix.reason_to_avoid]
         if self.priority_fix:
             # The priority that was asked about replaces any other fix with that kind of edit.
             asked_code = self.priority_fix.codes[0]
@@ -155,8 +157,8 @@ class PodSearch(FixSearch):
                 yield from (fix for fix in follow_ups if fix.edits[0] not in candidate.edits)
 
         # Fields that the snapshot lacks may leave the fixes in doubt.
-        if self.evidence.snapshot.unknown and (allowed or can_search_edits(search)):
-            simulated = list(map(self._context.priced, allowed))
+        if self.evidence.snapshot.unknown_fields and (allowed or can_search_edits(search)):
+            simulated = list(map(self._context.price_fix, allowed))
             yield from map(Fix.of_manual_step, steps_for_incomplete_input(simulated, self.evidence))
 
     def propose_more(self, review: Review, known: Sequence[Fix]) -> list[Fix]:
@@ -170,7 +172,7 @@ class PodSearch(FixSearch):
         return [replace(fix, context=self._context) for fix in adapted]
 
     @property
-    def is_searched(self) -> bool:
+    def can_test_edits(self) -> bool:
         """Whether the pod has no node, and edits can be tested by scheduling it again."""
         return can_search_edits(self._remedy_search(Review(problem=self.problem)))
 
@@ -182,7 +184,7 @@ class PodSearch(FixSearch):
     def with_remarks(self, fixes: Fixes) -> Fixes:
         """Add the "Do not ..." warnings, unless a fix contradicts them or the advice is to wait."""
         removed_pods = {
-            key for fix in fixes.items for key in (*fix.trial.evicts, *_deleted_pods(fix))
+            key for fix in fixes.items for key in (*fix.trial.evicted_pods, *_deleted_pods(fix))
         }
         offered = {fix.edits for fix in fixes.items}
         vetoed = fixes.avoid if self.all_fixes else fixes.avoid[:_MAX_WARNINGS]
@@ -207,15 +209,15 @@ class PodSearch(FixSearch):
         """
         evidence = self._after_first_obstacle
         if evidence is None and self.diagnosis.shows_if_tried:
-            evidence = self.evidence.if_tried
+            evidence = self.evidence.evidence_if_tried
         if evidence is None or evidence.situation not in LACKS_A_NODE:
             return
         search = PodSearch(investigate(evidence), self.scheduler, is_second_cause=True)
         candidates = search.propose(Review(FIX_RULES, search.problem))
-        allowed = [fix for fix in candidates if not fix.veto]
+        allowed = [fix for fix in candidates if not fix.reason_to_avoid]
         if best := min(allowed, key=lambda fix: sort_key(fix, search.problem), default=None):
             if not best.manual_step:
-                best = self._tested_after_repair(best).with_steps(()).in_doubt()
+                best = self._tested_after_repair(best).with_steps(()).marked_uncertain()
             yield replace(best, relation=Relation.FOLLOW_UP)
 
     @property
@@ -232,14 +234,14 @@ class PodSearch(FixSearch):
         if self.outcomes is None or second is None or second.pod != self.evidence.pod:
             return fix
         outcomes = OutcomeSimulator(self.outcomes.control_plane, second.cluster)
-        tested = outcomes.tested(fix, self.evidence.pod)
+        tested = outcomes.simulate_fix(fix, self.evidence.pod)
         assumption = assumption_row("the fix above has worked")
         return tested.with_rows(assumption) if tested.outcome else fix
 
 
 def _ends_by_waiting(investigation: Investigation) -> bool:
     """Return whether the workload recovers, or the advice to wait works without an eviction."""
-    if investigation.recovers:
+    if investigation.recovers_by_itself:
         return True
     steps = proposals_for(investigation).manual_steps
     advises_waiting = any(step.remedy is RemedyKind.WAIT for step in steps)
@@ -256,7 +258,7 @@ class _ForWaitingPod(InCluster, kw_only=True):
     def describe(self, fix: Fix) -> Fix:
         if outranks_displacers(fix, self.problem):
             fix = fix.with_rows(KEEPS_PLACE)
-        if self.names_victims and fix.outcome and not fix.veto:
+        if self.names_victims and fix.outcome and not fix.reason_to_avoid:
             fix = fix.with_rows(*eviction_rows(fix.outcome, self.scope))
         return super().describe(fix.with_rows(*self._usage_check_rows(fix)))
 

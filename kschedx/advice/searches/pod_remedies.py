@@ -49,7 +49,7 @@ class PodRemedySearch(RemedySearch):
         self.review = review
         self.fixes = []
         self.pod = evidence.pod
-        self.outcomes = outcomes
+        self.outcome_simulator = outcomes
         self._evidence = evidence
         self._scheduler = scheduler
 
@@ -75,10 +75,14 @@ class PodRemedySearch(RemedySearch):
         return placement is not None and bool(placement.volumes)
 
     def outcome(self, edits: Edits, wanted: WantedOutcome = WantedOutcome.ANY) -> Outcome | None:
-        return self.outcomes.of(edits, self.pod, wanted) if self.outcomes else None
+        return (
+            self.outcome_simulator.outcome_of(edits, self.pod, wanted)
+            if self.outcome_simulator
+            else None
+        )
 
-    def tested(self, candidate: Fix) -> Fix:
-        return super().tested(candidate) if self.outcomes else candidate
+    def simulate_fix(self, candidate: Fix) -> Fix:
+        return super().simulate_fix(candidate) if self.outcome_simulator else candidate
 
     def can_make(self, edit: Edit) -> bool:
         return True
@@ -119,7 +123,7 @@ class PodRemedySearch(RemedySearch):
         """Return a candidate with the edits and their outcome; None if not worth a simulation."""
         proposed = proposal if isinstance(proposal, ProposedEdits) else ProposedEdits(proposal)
         candidate = Fix(proposed.edits)
-        if not proposed.edits or self.outcomes is None or self.problem.ends_by_waiting:
+        if not proposed.edits or self.outcome_simulator is None or self.problem.ends_by_waiting:
             return None
         if not are_supported(proposed.edits, self.cluster.snapshot):
             return None
@@ -129,15 +133,23 @@ class PodRemedySearch(RemedySearch):
             return None
 
         self.review.replays += 1
-        if proposed.is_exact:  # the remedy has already made the amounts as small as they should be
-            candidate = self.tested(candidate)
+        if (
+            proposed.has_final_amounts
+        ):  # the remedy has already made the amounts as small as they should be
+            candidate = self.simulate_fix(candidate)
         else:
-            candidate = self.outcomes.with_least_amounts(candidate, self.pod)
-        return candidate.with_veto(forbidden_reason(candidate.edits, self.pod, self.cluster))
+            candidate = self.outcome_simulator.with_least_amounts(candidate, self.pod)
+        return candidate.with_reason_to_avoid(
+            forbidden_reason(candidate.edits, self.pod, self.cluster)
+        )
 
     def _gets_further_than_waiting(self, fix: Fix) -> bool:
         """Return whether a harmless partial fix gets more pods Ready than doing nothing does."""
-        if not (fix.is_partial and fix.outcome) or fix.veto or fix.edits[0].scales_to:
+        if (
+            not (fix.is_partial and fix.outcome)
+            or fix.reason_to_avoid
+            or fix.edits[0].new_replica_count
+        ):
             return False  # a fix that scales a workload counts only if it is complete
         without_fix = self.outcome(())
         return without_fix is not None and fix.outcome.ready > without_fix.ready
@@ -146,13 +158,17 @@ class PodRemedySearch(RemedySearch):
         """Add the candidate to the fixes, unless they have the same edits already."""
         # The same edits may be kept both as harmful and as harmless: undoing the change that is
         # to blame is harmless, even if that edit does harm otherwise.
-        comparable = (fix for fix in self.fixes if bool(fix.veto) == bool(candidate.veto))
+        comparable = (
+            fix
+            for fix in self.fixes
+            if bool(fix.reason_to_avoid) == bool(candidate.reason_to_avoid)
+        )
         if all(candidate.edits != fix.edits for fix in comparable):
             adapted = adapt_to_autoscaler(candidate, self._evidence.scale_up)
             # A higher minimum comes with a resize, which may add more nodes than the pods need.
             edits = with_whole_resizes(adapted.edits, self.cluster, self.pod)
             if adapted.outcome and edits != adapted.edits:
-                adapted = self.tested(replace(adapted, edits=edits))
+                adapted = self.simulate_fix(replace(adapted, edits=edits))
             add_to_fixes(adapted, self.fixes)
 
 
@@ -167,7 +183,7 @@ class NewPodRemedySearch(PodRemedySearch):
         cluster = self.cluster
         for number in range(min(self.more_pods, _MAX_COPIES)):
             metadata = replace(self.pod.metadata, name=f"{self.pod.name}-{number}", uid="")
-            cluster = cluster.with_waiting(cluster.view(replace(self.pod, metadata=metadata)))
+            cluster = cluster.with_pending_pod(cluster.view(replace(self.pod, metadata=metadata)))
         return cluster
 
     def can_make(self, edit: Edit) -> bool:
@@ -185,10 +201,12 @@ class NewPodRemedySearch(PodRemedySearch):
 
     @cached_property
     def _autoscaler(self) -> Autoscaler | None:
-        autoscaling = self.outcomes.control_plane.autoscaling if self.outcomes else None
+        autoscaling = (
+            self.outcome_simulator.control_plane.autoscaling if self.outcome_simulator else None
+        )
         return autoscaling.model_for(self.cluster_with_all_pods) if autoscaling else None
 
     def _keep(self, candidate: Fix) -> None:
         # The pod and its claims do not exist yet, so there is nothing to wait for or to look at.
-        if candidate.manual_step is None or candidate.manual_step.changes:
+        if candidate.manual_step is None or candidate.manual_step.makes_change:
             super()._keep(candidate)

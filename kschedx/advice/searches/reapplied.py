@@ -36,7 +36,11 @@ def tested_by_reapplying(fix: Fix, origin: RiskOrigin, applied: SimulatedApply) 
         correction = FieldCorrection(origin.object, path=("spec", "selector"), value=selector)
         if _is_free_of_risks(origin.object, plan.corrected([correction]), applied):
             return fix.with_trial(proof=Proof.SOLVES)
-    elif isinstance(facts, RefusedChange) and facts.refused.field == SIZE_FIELD and fix.commands:
+    elif (
+        isinstance(facts, RefusedChange)
+        and facts.refused_field.field == SIZE_FIELD
+        and fix.commands
+    ):
         claim = plan.before.get(
             PersistentVolumeClaim, f"{origin.object.namespace}/{origin.object.name}"
         )
@@ -54,7 +58,9 @@ def _is_free_of_risks(name: ObjectName, plan: ApplyPlan, applied: SimulatedApply
     """Return whether applying `plan` has no risk from the object; False at the work limit."""
     with Allowance(SearchKind.BLAME):
         again = ManifestApply.of(plan, applied.control_plane).simulate()
-        result = assess_manifests(NewPodAnalysis(again, AssessmentOptions(undo=False)))
+        result = assess_manifests(
+            NewPodAnalysis(again, AssessmentOptions(simulates_rollback=False))
+        )
         return not any(
             risk.origin and risk.origin.object == name for risk in result.assessment.risks
         )

@@ -123,7 +123,7 @@ class ChangeSearch(FixSearch):
             for goal in islice(merge_goals_by_cause(self.goals), _MAX_GOALS):
                 review.problem = _problem_for_rules(goal)
                 candidates = self._candidates_for_goal(goal, review)
-                if all(fix.veto for fix in candidates):
+                if all(fix.reason_to_avoid for fix in candidates):
                     fallbacks = fallbacks or candidates  # they become "Do not ..." warnings
                 elif _addresses_risk(goal, self.risk):
                     self._searched_goals[:] = [goal]
@@ -142,11 +142,13 @@ class ChangeSearch(FixSearch):
         self._searched_goals.append(goal)
         solved = solve_goal(goal, review)
         analysis = goal.rollout
-        allowed = [_in_context(fix, goal) for fix in solved if not fix.veto]
+        allowed = [_in_context(fix, goal) for fix in solved if not fix.reason_to_avoid]
         allowed = [fix.with_rows(*repeated_gap_rows(goal)) for fix in allowed]
         if analysis is not None and goal.risk.code is not RiskCode.HELD:
             allowed += (_in_context(fix, goal) for fix in pass_dead_nodes(goal))
-            allowed += advice_for_rollout(analysis, [fix for fix in solved if not fix.veto])
+            allowed += advice_for_rollout(
+                analysis, [fix for fix in solved if not fix.reason_to_avoid]
+            )
             rollouts = self.result.rollouts if self.result else ()
             # Only a rollout that has already begun in the cluster can be rolled back.
             can_roll_back = any(
@@ -157,7 +159,7 @@ class ChangeSearch(FixSearch):
                 allowed += rollback_for_stuck_rollout(analysis)
         return [
             *advice_for_drain(goal, allowed),
-            *(_as_warning(fix, goal) for fix in solved if fix.veto),
+            *(_as_warning(fix, goal) for fix in solved if fix.reason_to_avoid),
         ]
 
     def _fallback_candidates(self, review: Review) -> Iterator[Fix]:
@@ -168,8 +170,8 @@ class ChangeSearch(FixSearch):
             if result.rollouts:
                 yield from steps_to_continue_rollout(result.rollouts[0])
             if result.drain and not result.drain.blockers:
-                yield from last_resort_fixes(result.drain.worst, result.drain.run)
-        yield from advice_for_failure(self.risk, result.worst)
+                yield from last_resort_fixes(result.drain.worst_run, result.drain.run_report)
+        yield from advice_for_failure(self.risk, result.worst_run)
         # An origin that is a claim is left out: its steps are about editing the claim's manifest.
         if self.risk.origin and self.risk.origin.object.kind != PersistentVolumeClaim.kind_name:
             search = self.make_origin_search(self.risk.origin)
@@ -188,17 +190,19 @@ class ChangeSearch(FixSearch):
         if goal.rollout:
             simulated = [fix for fix in fixes.items if fix.is_simulated and _has_plain_edits(fix)]
         rollouts = {fix.edits: goal.simulate(ProposedEdits(fix.edits)).rollout for fix in simulated}
-        failures = goal.failed | goal.impossible
+        failures = goal.failed_edits | goal.insufficient_edits
         return replace(
             change_fixes,
             avoid=tuple(fix for fix in fixes.avoid if goal.drain or fix.codes not in helping_codes),
             is_for_stuck_change=bool(goal.rollout or goal.drain)
             and goal.risk.code is not RiskCode.HELD,
-            runs={edits: rollout.run for edits, rollout in rollouts.items() if rollout},
-            failed=tuple(
+            runs_by_edits={
+                edits: rollout.run_report for edits, rollout in rollouts.items() if rollout
+            },
+            failed_edits=tuple(
                 failed for codes, failed in failures.items() if codes not in helping_codes
             ),
-            later_obstacle=obstacle_behind_partition(goal) or later_obstacle(goal),
+            later_obstacle_row=obstacle_behind_partition(goal) or later_obstacle(goal),
         )
 
 
@@ -207,13 +211,13 @@ def _in_context(fix: Fix, goal: GoalSearch) -> Fix:
     if not fix.is_simulated or isinstance(fix.context, InCluster):
         return fix  # it was simulated in another way, as a rollback is
     latest_by_edits = {tried.proposed.edits: tried for tried in goal.simulations.values()}
-    return WithChange(latest_by_edits[fix.edits], _problem_for_rules(goal)).priced(fix)
+    return WithChange(latest_by_edits[fix.edits], _problem_for_rules(goal)).price_fix(fix)
 
 
 def _as_warning(fix: Fix, goal: GoalSearch) -> Fix:
     """Return a harmful fix with a context that describes it."""
     # For a rollout, names omit the pod's namespace. Otherwise they are written in full.
-    scope = scope_for(goal.pod(), goal.cluster, None if goal.rollout else "")
+    scope = scope_for(goal.typical_pod(), goal.cluster, None if goal.rollout else "")
     return replace(fix, context=InCluster(scope))
 
 
@@ -245,55 +249,57 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[GoalSearch]:
     """
     risks = result.assessment.risks
     drain = result.drain
-    other_orders = [run.world.choices for run in result.runs[1:MAX_RUNS] if run is not result.worst]
+    other_orders = [
+        run.world.choices for run in result.runs[1:MAX_RUNS] if run is not result.worst_run
+    ]
     make_goal = partial(
         GoalSearch,
         options=result.options,
         known_risks=risks,
         orders=other_orders,
-        wants_all=wants_all,
+        wants_details=wants_all,
     )
     adds_too_many_pods = any(
-        effect.is_subject and effect.wanted - effect.before > MAX_PODS_PER_CONTROLLER
+        effect.is_change_target and effect.wanted - effect.before > MAX_PODS_PER_CONTROLLER
         for effect in result.effects
     )
     if (
         adds_too_many_pods
-        or result.worst.world.stopped_because
+        or result.worst_run.world.stopped_because
         or change_outcome(result.assessment) is ChangeOutcome.REFUSED
     ):
         return
 
     if drain is not None and drain.blockers is not None:
-        stuck = drain.blockers.stuck
+        stuck = drain.blockers.stuck_run
         drain_risk = next(risk for risk in result.risks_of(DRAIN) if has_remedies(risk.code))
-        yield make_goal(drain_risk, stuck.scenario.whole(stuck), drain=drain)
+        yield make_goal(drain_risk, stuck.scenario.whole_simulation(stuck), drain=drain)
     for rollout in result.rollouts:
-        if rollout.outcome.finding:
-            run = rollout.worst.scenario.whole(rollout.worst)
-            yield make_goal(result.risks_of(rollout.worst.owner)[0], run, rollout=rollout)
-    is_drain_stuck = drain and drain.outcome.finding
-    if is_drain_stuck or any(rollout.outcome.finding for rollout in result.rollouts):
+        if rollout.outcome.is_problem:
+            run = rollout.worst_run.scenario.whole_simulation(rollout.worst_run)
+            yield make_goal(result.risks_of(rollout.worst_run.owner)[0], run, rollout=rollout)
+    is_drain_stuck = drain and drain.outcome.is_problem
+    if is_drain_stuck or any(rollout.outcome.is_problem for rollout in result.rollouts):
         return
 
     held = [rollout for rollout in result.rollouts if is_held_by_partition(rollout)]
     for position, risk in enumerate(risks):
         for rollout in held:
-            is_its_hold = risk.code is RiskCode.HELD and risk.part == rollout.worst.owner
+            is_its_hold = risk.code is RiskCode.HELD and risk.change_part == rollout.worst_run.owner
             # It is no advice to let the change reach more pods if it has a worse risk, except for a
             # gap that ends by itself, and that no earlier goal has a fix for.
             worse_risks = risks[:position]
             if is_its_hold and all(is_gap_of_held_workload(worse, risk) for worse in worse_risks):
-                run = rollout.worst.scenario.whole(rollout.worst)
+                run = rollout.worst_run.scenario.whole_simulation(rollout.worst_run)
                 yield make_goal(risk, run, rollout=rollout)
         # The outage of a webhook names no workload, but the goal finds the one that serves it.
         has_owner = risk.workload is not None or risk.code is RiskCode.OUTAGE
         # Other risks with an origin get their fixes from the origin's problem instead.
         is_simulated = risk.origin is None or risk.origin.about == NEXT_ROLLOUT
-        # A risk with a `part` comes from the analysis of a drain or rollout, as handled above.
-        if has_owner and is_simulated and has_remedies(risk.code) and not risk.part:
+        # A risk with a `change_part` comes from the analysis of a drain or rollout, as handled above.
+        if has_owner and is_simulated and has_remedies(risk.code) and not risk.change_part:
             run = result.worst_run_for(risk)
-            has_restarts = risk.code is RiskCode.NO_RESTART and run is result.worst
+            has_restarts = risk.code is RiskCode.NO_RESTART and run is result.worst_run
             yield make_goal(risk, run, result=result if has_restarts else None)
 
 

@@ -45,7 +45,7 @@ def merge_goals_by_cause(goals: Sequence[GoalSearch]) -> Iterator[GoalSearch]:
 
 def _is_written(goal: GoalSearch) -> bool:
     """Return whether the user's change itself writes the goal's workload."""
-    return goal.owner in goal.run.world.subjects
+    return goal.owner in goal.run.world.target_workloads
 
 
 def _has_same_cause(goal: GoalSearch, other: GoalSearch) -> bool:
@@ -68,7 +68,7 @@ def _cause_key(analysis: RolloutAnalysis) -> tuple[object, ...]:
     diagnosis_code = (
         analysis.pending_investigation.diagnosis.code if analysis.pending_investigation else None
     )
-    return diagnosis_code, *(refusal.code for refusal in analysis.run.refusals)
+    return diagnosis_code, *(refusal.code for refusal in analysis.run_report.refusals)
 
 
 def joint_fix(fix: Fix, parts: Sequence[Fix], tried: SimulatedEdits) -> Fix:
@@ -78,7 +78,7 @@ def joint_fix(fix: Fix, parts: Sequence[Fix], tried: SimulatedEdits) -> Fix:
     edited. `tried` is the simulation of the change with all those edits.
     """
     is_rollout = tried.goal.rollout is not None
-    still_failing = [other.goal.name for other in tried.still_failing]
+    still_failing = [other.goal.workload_name for other in tried.still_failing_results]
     if still_failing and is_rollout:
         verb = inflect(len(still_failing), "stays", "stay")
         fix = fix.with_rows(Row(Label.NOTE, f"{join_few_names(still_failing)} {verb} stuck"))

@@ -47,7 +47,7 @@ from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.write import Deleted, Write, manifests_in
 from kschedx.rows.row import Label, Row
 
-_QUICK_OPTIONS: Final = {"order": "worst", "new_pods": False}
+_QUICK_OPTIONS: Final = {"event_order": "worst", "tests_arriving_pods": False}
 """Options for a cheaper assessment: only the worst order of events, and no unrelated new pods."""
 
 
@@ -58,7 +58,9 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     search also for the fixes that only --details shows.
     """
     script = run.scenario.with_action(ends_with=None)
-    options = replace(result.options, undo=False, max_explained_losses=0, lists_obstacles=False)
+    options = replace(
+        result.options, simulates_rollback=False, max_explained_losses=0, lists_obstacles=False
+    )
 
     def reassess(corrections: Sequence[FieldCorrection], in_all_orders: bool) -> ChangeResult:  # noqa: FBT001
         scenario = script.with_action(corrections=corrections)
@@ -88,11 +90,13 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
         search = HelmSearch(search, worst_issue, result, run, corrected)
 
     leading = result.assessment.leading_risk if result.assessment.risks else None
-    writes = (write for end in run.ends for write in end.request.sent_writes)
+    writes = (write for end in run.command_ends for write in end.request.sent_writes)
     return replace(
         ChangeFixes.of(advise(search)).with_diffs_of(manifests_in(writes)),
-        blamed=in_order_of_obstacles(corrected.blamed, leading.obstacles if leading else ()),
-        rows=tuple(_cause_rows(corrected.blamed, leading, run)),
+        blamed_parts=in_order_of_obstacles(
+            corrected.blamed_parts, leading.obstacles if leading else ()
+        ),
+        blame_rows=tuple(_cause_rows(corrected.blamed_parts, leading, run)),
     )
 
 
@@ -103,7 +107,11 @@ def _cause_rows(
     obstacles = risk.obstacles if risk else ()
     if len(obstacles) > 1 and any(obstacle.culprit for obstacle in obstacles):
         return ()  # the risk has the rows already: each culprit below its obstacle
-    if len({part.short_message for part in blamed}) > 1 and obstacles and obstacles[0].parts:
+    if (
+        len({part.short_message for part in blamed}) > 1
+        and obstacles
+        and obstacles[0].blamed_template_parts
+    ):
         # Some of these fields are only needed to take others back, as a request is for its limit.
         return culprit_rows(obstacles[0], Label.CAUSE)
     return blame_rows(blamed, risk.workload if risk else None, has_lines=run.has_several_lines)
@@ -116,7 +124,7 @@ def _find_corrections(change: CorrectableChange, issue: Issue) -> CorrectionResu
     # The steps that keep a namespace are known, and need no search.
     steps = manual_fixes_for_origin(origin_of(issue))
     return CorrectionResult(
-        mistake_fixes=tuple(replace(step, keeps_purpose=True) for step in steps)
+        mistake_fixes=tuple(replace(step, keeps_change_intent=True) for step in steps)
     )
 
 
@@ -132,7 +140,7 @@ def _with_workarounds(corrected: CorrectionResult, run: SimulatedScript) -> Corr
     """
     if corrected.corrects_typo:
         return corrected
-    workarounds = (replace(fix, keeps_purpose=True) for fix in _workarounds(run))
+    workarounds = (replace(fix, keeps_change_intent=True) for fix in _workarounds(run))
     return replace(corrected, mistake_fixes=(*workarounds, *corrected.mistake_fixes))
 
 
@@ -142,7 +150,7 @@ def _workarounds(run: SimulatedScript) -> Iterator[Fix]:
     The command's objects are treated as manifests, so that the search of `check` can be used.
     """
     # `run.ends` has the result of each command.
-    end = next((end for end in run.ends if end.request.refused_writes), None)
+    end = next((end for end in run.command_ends if end.request.refused_writes), None)
     if end is None:
         return
     refusals = (
@@ -156,7 +164,7 @@ def _workarounds(run: SimulatedScript) -> Iterator[Fix]:
     ]
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": items}, default=str)
     plane = run.scenario.control_plane
-    earlier_ends = takewhile(lambda other: other is not end, run.ends)
+    earlier_ends = takewhile(lambda other: other is not end, run.command_ends)
     is_first_change = not any(earlier.has_changed_cluster for earlier in earlier_ends)
     cluster = run.scenario.snapshot if is_first_change else run.result.snapshot
     try:
@@ -179,5 +187,5 @@ def _workarounds(run: SimulatedScript) -> Iterator[Fix]:
 
 def _manifest_of(write: Write) -> dict[str, Any]:
     """Return the object as it is sent, with the namespace that the command gives it."""
-    document = (write.named and write.named.manifest) or write.after.document
+    document = (write.requested_object and write.requested_object.manifest) or write.after.document
     return dict(with_field(document, ("metadata", "namespace"), write.name.namespace or None))

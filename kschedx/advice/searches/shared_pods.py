@@ -66,7 +66,7 @@ class SharedPodsSearch(FixSearch):
             # If an existing pool can simply grow, skip the search for moves.
             if (
                 growth.solves_problem
-                and self._context.priced(growth).remedy_kind is RemedyKind.GROW_POOL
+                and self._context.price_fix(growth).remedy_kind is RemedyKind.GROW_POOL
             ):
                 return
         if self.may_move and len(views) <= MAX_PODS_TO_PLACE:
@@ -77,7 +77,7 @@ class SharedPodsSearch(FixSearch):
     def _with_outcome(self, candidate: Fix) -> Fix:
         """Return the candidate with its simulated outcome; marked as unsure if there is none."""
         outcomes = self.outcomes if _can_afford_simulation(self.cluster) else None
-        outcome = outcomes.of_group(candidate.edits, self.pods) if outcomes else None
+        outcome = outcomes.outcome_of_group(candidate.edits, self.pods) if outcomes else None
         return replace(candidate, context=self._context).with_outcome(outcome)
 
     def _candidates_with_new_nodes(self, views: Sequence[PodView]) -> Iterator[Fix]:
@@ -132,10 +132,10 @@ def for_all_workloads(
         with_edited_pods = OutcomeSimulator(
             outcomes.control_plane, cluster.with_objects(edited_pods)
         )
-        outcome = with_edited_pods.of_group((), edited_pods)
+        outcome = with_edited_pods.outcome_of_group((), edited_pods)
         prefix = "with the same change in each workload, "
     elif fix.remedy_kind.side is Side.CLUSTER and edited_pods == pods:
-        outcome = outcomes.of_group(fix.edits, pods)
+        outcome = outcomes.outcome_of_group(fix.edits, pods)
         prefix = ""
     else:
         return None

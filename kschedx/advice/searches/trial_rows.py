@@ -47,7 +47,7 @@ def result_rows(tried: SimulatedEdits) -> Iterator[Row]:
     """Yield the rows that say that the risk is gone, and what becomes of the other workloads."""
     goal = tried.goal
     if next_pod := tried.failing_next_pod:  # the fix removes only the first of its obstacles
-        yield result_row(f"this alone is not enough: {next_pod.why().reason}")
+        yield result_row(f"this alone is not enough: {next_pod.explain_failure().reason}")
         return
     text = _describe_result(tried)
     keys_of_others = {
@@ -64,7 +64,7 @@ def result_rows(tried: SimulatedEdits) -> Iterator[Row]:
         text += f", and {format_count(helped, 'more workload')} {verb} helped"
     yield result_row(text)
     if placed := tried.outcome.others_placed:
-        yield Row(Label.RESULT, f"also schedules {join_few_names(placed)}", is_computed=True)
+        yield Row(Label.RESULT, f"also schedules {join_few_names(placed)}", is_from_simulation=True)
     if not_helped:
         yield Row(
             Label.NOTE,
@@ -77,7 +77,7 @@ def _own_effect(tried: SimulatedEdits) -> Effect:
     """Return what happens to the workload at risk, in all orders of events that were simulated."""
     owner = tried.goal.owner
     in_all_orders = (each for each in tried.effects_in_all_orders or () if each.owner == owner)
-    return next(in_all_orders, None) or tried.run.result.reader.effect(owner)
+    return next(in_all_orders, None) or tried.run.result.effect_reader.effect_on(owner)
 
 
 def _describe_result(tried: SimulatedEdits) -> str:
@@ -144,7 +144,7 @@ def added_harm_rows(
     effects = (outcome or tried.outcome).effects
     named = {
         tried.owner,
-        *(effect.owner for effect in effects if effect.dips or effect.disruptions),
+        *(effect.owner for effect in effects if effect.has_ready_pod_drop or effect.disruptions),
     }
 
     def is_reported(risk: Risk) -> bool:
@@ -153,7 +153,7 @@ def added_harm_rows(
         return risk.code in reported and not (is_unnamed and tried.effects_in_all_orders)
 
     added = [risk for risk in _added_risks(tried) if not is_reported(risk)]
-    if repetition and repetition.stop:
+    if repetition and repetition.next_rollout_stop:
         next_rollout_risk = RiskCode.NO_ROLLOUT, tried.outcome.workload
         added = [risk for risk in added if (risk.code, risk.workload) != next_rollout_risk]
     return _risk_rows(added, tried)
@@ -193,7 +193,7 @@ def _risk_rows(added: list[Risk], tried: SimulatedEdits) -> Iterator[Row]:
     milder_losses = [risk for risk in added if _is_remainder_of_loss(risk, tried.goal)]
     for risk in milder_losses:
         if risk.workload == tried.goal.risk.workload:
-            yield Row(Label.NOTE, f"it is still {risk.note}")
+            yield Row(Label.NOTE, f"it is still {risk.effect_note}")
 
     clauses = [f"the rollout of {owner} would get stuck" for owner in tried.newly_stuck_workloads]
     harms = [risk for risk in added if risk not in milder_losses]
@@ -202,7 +202,7 @@ def _risk_rows(added: list[Risk], tried: SimulatedEdits) -> Iterator[Row]:
     if hidden_count > 0:
         clauses[_MAX_HARM_ROWS - 1] += f", and it adds {format_count(hidden_count, 'more risk')}"
     for index, clause in enumerate(clauses):
-        yield Row(Label.HARM, clause, is_detail=index >= _MAX_HARM_ROWS, is_computed=True)
+        yield Row(Label.HARM, clause, is_detail=index >= _MAX_HARM_ROWS, is_from_simulation=True)
 
 
 def early_rollout_rows(fix: Fix, tried: SimulatedEdits, scope: FixScope) -> Iterator[Row]:
@@ -224,8 +224,12 @@ def early_rollout_rows(fix: Fix, tried: SimulatedEdits, scope: FixScope) -> Iter
     if not restart.starts_rollout:
         return
     dip = restart.dip
-    if (effects := fix.trial.before_change) is not None:
-        own = (effect for effect in effects if effect.owner == tried.owner and effect.dips)
+    if (effects := fix.trial.effects_before_change) is not None:
+        own = (
+            effect
+            for effect in effects
+            if effect.owner == tried.owner and effect.has_ready_pod_drop
+        )
         dip = next((Dip.in_rollout_of(effect, scope) for effect in own), None)
     yield Row(Label.HARM, "the patch starts a rollout at once, before your change")
     has_own_row = not (tried.goal.rollout or tried.goal.drain) and any(
@@ -239,7 +243,7 @@ def early_rollout_rows(fix: Fix, tried: SimulatedEdits, scope: FixScope) -> Iter
     if tried.effects_in_all_orders:
         return  # the rows on added risks have the other workloads
     # The rows on the change itself have the workloads that it harms too.
-    named = {effect.owner for effect in tried.outcome.effects if effect.dips}
+    named = {effect.owner for effect in tried.outcome.effects if effect.has_ready_pod_drop}
     others = [
         effect for effect in effects or () if effect.is_bystander and effect.owner not in named
     ]

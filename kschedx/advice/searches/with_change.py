@@ -98,7 +98,7 @@ class WithChange(FixContext):
     of_edits: SimulatedEdits | None = None
     """The trial of the search, once that of the fix's commands has replaced it in `tried`."""
 
-    def priced(self, fix: Fix) -> Fix:
+    def price_fix(self, fix: Fix) -> Fix:
         """Return the fix in this context, with its plain steps and its price."""
         tried = self.tried
         goal = self.tried.goal
@@ -127,7 +127,7 @@ class WithChange(FixContext):
         goal = self.tried.goal
         fix = deliver(fix, self._scope)
         if goal.blockers is not None:
-            return with_drain_commands(_in_working_order(fix), goal.blockers.stuck)
+            return with_drain_commands(_in_working_order(fix), goal.blockers.stuck_run)
         if goal.rollout is not None:
             return fix
         return fix.with_steps((*fix.steps, *_wait_for_rollout(fix, self.tried)))
@@ -143,7 +143,7 @@ class WithChange(FixContext):
         if not tried.holds_in_all_orders:
             return fix.with_trial(proof=Proof.DEPENDS_ON_ORDER)
         # The rows of a blocked drain compare its end with that of the drain without the fix.
-        if fix.trial.before_change is None or tried.goal.drain:
+        if fix.trial.effects_before_change is None or tried.goal.drain:
             return fix
         from kschedx.advice.trials.before_change import with_outcome_as_printed
 
@@ -166,9 +166,9 @@ class WithChange(FixContext):
     def _dips_with_change(self, estimated: tuple[Dip, ...]) -> tuple[Dip, ...]:
         """Correct the dips that were estimated for the workload as it is before the change."""
         tried = self.tried
-        if tried.owner not in tried.goal.run.world.subjects:
+        if tried.owner not in tried.goal.run.world.target_workloads:
             return estimated
-        effect = tried.run.result.reader.effect(tried.owner)
+        effect = tried.run.result.effect_reader.effect_on(tried.owner)
         workload = tried.run.world.store.workloads.get(tried.owner)
         ready = effect.after.min
         if (
@@ -179,7 +179,7 @@ class WithChange(FixContext):
         ):
             # The change scales the workload, and the next rollout starts from that number of pods.
             lowest = workload.ready_pods_kept(ready, None)
-            dip = Dip(key_of(workload), ready, lowest, has_more=False, in_rollout=True)
+            dip = Dip(key_of(workload), ready, lowest, wants_more_pods=False, in_rollout=True)
             return (dip,) if lowest < ready else ()
         # The change rolls the workload out, and the simulation may show a deeper dip.
         return tuple(replace(dip, lowest=min(dip.lowest, effect.lowest.min)) for dip in estimated)
@@ -192,8 +192,8 @@ class WithChange(FixContext):
         for other in self.tried.same_cause_results:
             if other.goal.owner in edited:
                 context = WithChange(other, self.problem)
-                part = context.priced(Fix(context._edits).with_outcome(other.outcome))
-                parts.append((other.goal.name, context._deliver_for_own_workload(part)))
+                part = context.price_fix(Fix(context._edits).with_outcome(other.outcome))
+                parts.append((other.goal.workload_name, context._deliver_for_own_workload(part)))
         return parts
 
     def repeat(self, fix: Fix) -> Repetition | None:
@@ -205,8 +205,11 @@ class WithChange(FixContext):
         goal = self.tried.goal
         edits = self._edits
         if tried.drain and goal.blockers:
-            blocked_pods = *goal.blockers.pod_by_budget.values(), *goal.blockers.stuck.blocked
-            store = goal.blockers.stuck.world.store
+            blocked_pods = (
+                *goal.blockers.pod_by_budget.values(),
+                *goal.blockers.stuck_run.blocked_pods,
+            )
+            store = goal.blockers.stuck_run.world.store
             owners = {store.workload_of(blocked.pod) for blocked in blocked_pods if blocked.budgets}
             return repeat_drain(tried, set(filter(None, owners)))
         if tried.drain and goal.risk.code is RiskCode.OUTAGE:
@@ -218,8 +221,10 @@ class WithChange(FixContext):
         plane = goal.run.scenario.control_plane
         before = goal.run.world.initial
         repetition = repeat_rollout(edits, goal.owner, plane, before, lambda: tried.run.result)
-        if repetition is None and tried.next_rollout:
-            return Repetition(Occasion.ROLLOUT, lasts=False, stop=tried.next_rollout)
+        if repetition is None and tried.next_rollout_stop:
+            return Repetition(
+                Occasion.ROLLOUT, is_lasting=False, next_rollout_stop=tried.next_rollout_stop
+            )
         return repetition
 
     def describe(self, fix: Fix) -> Fix:
@@ -232,7 +237,7 @@ class WithChange(FixContext):
         """Return the words of the fix for one of the other workloads with the same cause."""
         part = part.with_delivery(rows=())  # the whole fix has them
         if self.tried.goal.rollout is None:
-            part = part.with_trial(outcome=None, nodes=())
+            part = part.with_trial(outcome=None, best_nodes=())
         return self._describe(part)
 
     def _describe_for_own_workload(self, candidate: Fix) -> Fix:
@@ -249,13 +254,15 @@ class WithChange(FixContext):
             )
             candidate = candidate.with_rows(*harm_rows)
             if len(self._pod_groups) > 1:
-                item = goal.rollout.worst.item
-                is_all = len(self._pod_groups) == len(item.members)
+                item = goal.rollout.worst_run.item
+                is_all = len(self._pod_groups) == len(item.direct_pod_owners)
                 names = (
                     f"{item.kind} {item.name}" if is_all else join_names(sorted(self._pod_groups))
                 )
                 candidate = candidate.with_rows(Row(Label.NOTE, f"do this for all pods of {names}"))
-            if not candidate.trial.lasts:  # otherwise, the whole next rollout is known to complete
+            if (
+                not candidate.trial.is_lasting
+            ):  # otherwise, the whole next rollout is known to complete
                 candidate = tried.with_next_rollout(candidate)
             return self._describe(candidate)
 
@@ -264,7 +271,7 @@ class WithChange(FixContext):
         candidate = with_harm_by_workload(
             candidate.with_rows(*result_rows(tried)), tried, self._scope
         )
-        fix = self._describe(candidate.with_trial(outcome=None, nodes=()))
+        fix = self._describe(candidate.with_trial(outcome=None, best_nodes=()))
         return replace(fix, trial=candidate.trial)
 
     def _describe(self, candidate: Fix) -> Fix:
@@ -282,7 +289,9 @@ class WithChange(FixContext):
     def _workload(self) -> Workload | None:
         """The edited workload as the user's change leaves it; None if there is none."""
         goal = self.tried.goal
-        return goal.rollout.worst.item if goal.rollout else goal.workload_after(self.tried.owner)
+        return (
+            goal.rollout.worst_run.item if goal.rollout else goal.workload_after(self.tried.owner)
+        )
 
     @cached_property
     def _pod_groups(self) -> Mapping[str, Pod]:
@@ -298,9 +307,9 @@ class WithChange(FixContext):
         """The pod from which the steps and the description of the edits are derived."""
         goal = self.tried.goal
         if goal.blockers is not None:
-            return goal.blockers.stuck.blocked[0].pod.pod
+            return goal.blockers.stuck_run.blocked_pods[0].pod.pod
         if (analysis := goal.rollout) is None:
-            return goal.pod(self.tried.owner)
+            return goal.typical_pod(self.tried.owner)
         return next(iter(self._pod_groups.values()), None) or _pod_for_steps(analysis, self._edits)
 
     @property
@@ -321,7 +330,7 @@ class WithChange(FixContext):
     def _is_in_manifest(self) -> bool:
         """Whether the edits can only be made in the manifest that the user is about to apply."""
         goal = self.tried.goal
-        if self._workload is None or self.tried.owner not in goal.run.world.subjects:
+        if self._workload is None or self.tried.owner not in goal.run.world.target_workloads:
             return False
         corrects = self._corrects_change or _edits_new_rule(self._edits, self._pod, goal.cluster)
         return _is_only_in_change(self._edits, self._workload, goal.cluster, corrects=corrects)
@@ -353,18 +362,20 @@ class WithChange(FixContext):
         tried = self.tried
         goal = self.tried.goal
         if goal.drain is not None:
-            return scope_for(self._pod, goal.cluster, "", baseline=_drain_baseline(tried))
+            return scope_for(
+                self._pod, goal.cluster, "", outcome_without_fix=_drain_baseline(tried)
+            )
         if (analysis := goal.rollout) is None:
-            is_written = tried.owner in goal.run.world.subjects
+            is_written = tried.owner in goal.run.world.target_workloads
             return scope_for(self._pod, self._cluster, "", is_new_pod=is_written)
         return scope_for(
             self._pod,
             self._cluster,
             is_new_pod=True,
-            baseline=goal.without_edits.outcome,
+            outcome_without_fix=goal.without_edits.outcome,
             changes_several_sets=len(self._pod_groups) > 1,
             corrects_planned_change=self._corrects_change
-            and bool(analysis.worst.item.named_pods)
+            and bool(analysis.worst_run.item.named_pods)
             and analysis.changes_workload,
         )
 
@@ -396,7 +407,7 @@ class WithChange(FixContext):
         usual_steps = tried.proposed.steps or steps_for_edits(self._edits, self._pod, cluster)
         steps = []
         for edit, step in zip(self._edits, usual_steps, strict=False):
-            if isinstance(edit, BeforeDrain) and edit.owner in tried.drain.unfinished:
+            if isinstance(edit, BeforeDrain) and edit.owner in tried.drain.unfinished_workloads:
                 # The budget still makes the drain wait for the pods that do get Ready.
                 steps.append(replace(edit, waits=False).linked_step(self._pod, cluster))
             else:
@@ -412,7 +423,7 @@ def _with_duration(candidate: Fix, tried: SimulatedEdits) -> Fix:
     assert tried.goal.blockers is not None
     assert drain is not None
     without_time = replace(outcome, drain=replace(run.end_state, seconds=None))
-    if drain.maintenance.timing != tried.goal.blockers.stuck.maintenance.timing:
+    if drain.maintenance.timing != tried.goal.blockers.stuck_run.maintenance.timing:
         # The fix was simulated with other times than the blocked drain.
         assumed = "pods stop well within their grace periods", *outcome.assumptions
         outcome = replace(without_time, assumptions=assumed)
@@ -430,7 +441,7 @@ def _drain_baseline(tried: SimulatedEdits) -> Outcome:
     """
     assert tried.goal.blockers is not None
     baseline = tried.goal.without_edits.outcome
-    plan = tried.goal.blockers.stuck.maintenance
+    plan = tried.goal.blockers.stuck_run.maintenance
     has_users_flags = plan.replacement is None  # an upgrade of nodes only implies its flags
     if baseline.drain and has_users_flags and plan.options.delete_emptydir_data:
         lost = tried.drain_run.end_state.lost_data
@@ -441,8 +452,8 @@ def _drain_baseline(tried: SimulatedEdits) -> Outcome:
 def _wait_for_rollout(fix: Fix, tried: SimulatedEdits) -> Iterator[Step]:
     """Yield a step that waits for the fix's own rollout, which must end before the change."""
     workload = tried.goal.workload_after(tried.owner)
-    # `preparation` simulates that rollout. A `BeforeDrain` edit has its own wait.
-    if tried.preparation is None or any(isinstance(edit, BeforeDrain) for edit in fix.edits):
+    # `preparation_run` simulates that rollout. A `BeforeDrain` edit has its own wait.
+    if tried.preparation_run is None or any(isinstance(edit, BeforeDrain) for edit in fix.edits):
         return
     if not (workload and workload.replaces_pods):
         return
@@ -458,12 +469,14 @@ def _is_undone_by_change(fix: Fix, goal: GoalSearch) -> bool:
     script = as_script_run(goal.run)
     if not script:
         return False
-    writes = [write for end in script.ends for write in end.request.sent_writes]
+    writes = [write for end in script.command_ends for write in end.request.sent_writes]
     for step in takewhile(lambda step: step is not _MAKE_CHANGE, fix.steps):
         if step.target is None:
             continue
         target = step.target.kind, step.target.namespace, step.target.name
-        if any(write.name.parts == target and _writes_field(write, step.patch) for write in writes):
+        if any(
+            write.name.as_tuple == target and _writes_field(write, step.patch) for write in writes
+        ):
             return True
     return False
 
@@ -474,13 +487,16 @@ def _is_in_applied_manifest(step: Step, goal: GoalSearch) -> bool:
     if target is None or goal.script is None:
         return False
     name = ObjectName(target.kind, target.namespace, target.name)
-    writes = (write for end in goal.script.ends for write in end.request.sent_writes)
-    return any(write.name == name and write.named and write.named.manifest for write in writes)
+    writes = (write for end in goal.script.command_ends for write in end.request.sent_writes)
+    return any(
+        write.name == name and write.requested_object and write.requested_object.manifest
+        for write in writes
+    )
 
 
 def _writes_field(write: Write, patch: Sequence[Operation]) -> bool:
     """Return whether a write of the script states or changes a field that `patch` changes."""
-    manifest = write.named and write.named.manifest
+    manifest = write.requested_object and write.requested_object.manifest
     return any(
         value_in(manifest, field) is not ABSENT
         or value_in(write.before.document, field) != value_in(write.after.document, field)
@@ -539,8 +555,8 @@ def _pod_for_steps(analysis: RolloutAnalysis, edits: Edits) -> Pod:
 
     That is `analysis.pod`, unless only a new pod from the template has the fields that are edited.
     """
-    item = analysis.worst.rollout.versions[-1]
-    live = analysis.worst.stuck_pod
+    item = analysis.worst_run.rollout.versions[-1]
+    live = analysis.worst_run.stuck_pod
     if live is None or _edits_change_pod(edits, analysis.pod):
         return analysis.pod
     new_pod = pod_from_template(
@@ -551,7 +567,7 @@ def _pod_for_steps(analysis: RolloutAnalysis, edits: Edits) -> Pod:
 
 def _edited_pod_groups(analysis: RolloutAnalysis, edits: Edits) -> dict[str, Pod]:
     """Return one pod of each group of an operator's pods that the edits change, by controller."""
-    item = analysis.worst.rollout.versions[-1]
+    item = analysis.worst_run.rollout.versions[-1]
     pod_by_controller = dict[str, Pod]()
     for named in item.named_pods:
         pod = pod_from_template(named.template, item, item.name, {}, "")

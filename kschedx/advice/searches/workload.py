@@ -82,7 +82,7 @@ class WorkloadSearch(FixSearch):
         snapshot = self.investigation.evidence.snapshot
         manual = list(map(Fix.of_manual_step, Proposals(self.investigation).manual_steps))
         candidates = self._best_candidates(manual, review)
-        if snapshot.unknown and candidates != manual:
+        if snapshot.unknown_fields and candidates != manual:
             # Fields that the snapshot lacks could defeat any simulated fix. So offer only the
             # manual steps, and ask the user to save the complete objects.
             return [*manual, Fix.of_manual_step(save_objects_step(snapshot))]
@@ -112,7 +112,7 @@ class WorkloadSearch(FixSearch):
             solver = RefusalSolver(workload, evidence.snapshot, self._plane)
             solved = solver.solve(review, self.investigation)
             scope = solver.scope(is_new_pod=False)
-            candidates = list(map(InCluster(scope, self._outcomes).priced, solved))
+            candidates = list(map(InCluster(scope, self._outcomes).price_fix, solved))
             may_roll_back = isinstance(diagnosis, Refused)
         elif isinstance(diagnosis, SelectsNoNode) and isinstance(workload, Workload):
             candidates = self._simulated(manual, _new_pod_of(workload))
@@ -141,17 +141,17 @@ class WorkloadSearch(FixSearch):
 
         edit = put_culprits_back(self.investigation)
         pod = _new_pod_of(workload)
-        fix = self._outcomes.tested(Fix((edit,)), pod) if edit else None
+        fix = self._outcomes.simulate_fix(Fix((edit,)), pod) if edit else None
         if fix is None or not fix.solves_problem:
             return []
         scope = scope_for(pod, self.investigation.evidence.cluster)
-        return [InCluster(scope, self._outcomes).priced(fix)]
+        return [InCluster(scope, self._outcomes).price_fix(fix)]
 
     def _simulated(self, manual: list[Fix], pod: Pod) -> list[Fix]:
         """Return the manual steps, those with edits simulated for the workload of `pod`."""
         context = InCluster(scope_for(pod, self.investigation.evidence.cluster), self._outcomes)
         fixes = (simulated_step(fix, pod, self._outcomes) for fix in manual)
-        return [context.priced(fix) if fix.is_simulated else fix for fix in fixes]
+        return [context.price_fix(fix) if fix.is_simulated else fix for fix in fixes]
 
     def _with_patch(self, candidate: Fix) -> Fix:
         """Add a patch command to a manual step that corrects a value or changes the strategy.
@@ -166,7 +166,7 @@ class WorkloadSearch(FixSearch):
             and step
             and any(edit.corrects_misspelling or edit.changes_strategy for edit in step.edits)
         ):
-            return InCluster(scope_for(pod, evidence.cluster)).priced(candidate)
+            return InCluster(scope_for(pod, evidence.cluster)).price_fix(candidate)
         return candidate
 
     def _rollback(self, workload: Rollable, manual: Sequence[Fix]) -> Fix | None:
@@ -206,7 +206,7 @@ class WorkloadSearch(FixSearch):
         # The earlier revision of a DaemonSet may select no node either.
         if fix is None or (fix.outcome and not fix.outcome.wanted):
             return None
-        return InCluster(scope_for(pod, cluster), self._outcomes).priced(fix)
+        return InCluster(scope_for(pod, cluster), self._outcomes).price_fix(fix)
 
 
 def _new_pod_of(workload: Workload) -> Pod:

@@ -59,7 +59,11 @@ def find_lasting_cut(edits: Edits, lasts: Callable[[Edits], bool]) -> Edits:
         return edits
     choices: list[Edits] = []
     for amount in lower_request_amounts(cut.resource, cut.before):
-        keeps_enough = amount > cut.earlier if cut.earlier else 2 * amount >= cut.before
+        keeps_enough = (
+            amount > cut.request_before_increase
+            if cut.request_before_increase
+            else 2 * amount >= cut.before
+        )
         if amount < cut.after and keeps_enough:
             deeper_cut = replace(cut, after=amount)
             if deeper_cut.remedy is cut.remedy:

@@ -93,7 +93,7 @@ class CommandsRun(Record, dict=True):
         quotas = cluster.snapshot.all(ResourceQuota).values()
         if watched in before.store.workloads and any(q.namespace == pod.namespace for q in quotas):
             # The commands may free the quota by deleting pods, which wakes no other controller.
-            scenario = replace(scenario, later=(Resync(watched),))
+            scenario = replace(scenario, later_actions=(Resync(watched),))
         if watched and is_one_per_node(pod) and len(cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING:
             # This rollout would go through every node. The trial of the edits ends early too.
             completion = CertainCompletion(watched)
@@ -111,9 +111,11 @@ class CommandsRun(Record, dict=True):
         required field, or the input lacks the object that a command names.
         """
         stored = self.before.snapshot
-        writes = (write for end in self.runs[0].ends for write in end.request.refused_writes)
+        writes = (
+            write for end in self.runs[0].command_ends for write in end.request.refused_writes
+        )
         return any(
-            write.before.typed or not stored.get(type(write.item), key_of(write.item))
+            write.before.typed_object or not stored.get(type(write.item), key_of(write.item))
             for write in writes
         )
 
@@ -122,11 +124,11 @@ class CommandsRun(Record, dict=True):
         """Whether all commands run, and the simulations cover all that they do to pods."""
         run = self.runs[0]
         # The next run of a CronJob comes after the problem at hand.
-        later = (write.after.typed for write in run.deferred.values())
+        later = (write.after.typed_object for write in run.deferred_writes.values())
         is_all_simulated = all(
             isinstance(item, PodOwner) and item.runs_on_schedule for item in later
         )
-        requests = (end.request for end in run.ends)
+        requests = (end.request for end in run.command_ends)
         return is_all_simulated and not any(
             request.is_undecided or request.refusals or request.not_in_input_errors
             for request in requests
@@ -140,8 +142,8 @@ class CommandsRun(Record, dict=True):
         simulate, such as that of a VerticalPodAutoscaler's patch, so such doubts are left out.
         """
         run = self.runs[0]
-        written = filter(None, map(run.world.store.workloads.get, run.subjects))
-        doubts = [doubt for end in run.ends for doubt in end.request.doubts]
+        written = filter(None, map(run.world.store.workloads.get, run.changed_workloads))
+        doubts = [doubt for end in run.command_ends for doubt in end.request.doubts]
         doubts.extend(rollback_doubts(written, self.before.snapshot))
         gaps = (doubt for doubt in doubts if doubt.code is DoubtCode.NOT_READ)
         messages = dict.fromkeys(gap.message for gap in gaps if gap.is_about_outcome)
@@ -176,7 +178,7 @@ class CommandsRun(Record, dict=True):
         blame on the commands. The Harm of a fix names those victims too.
         """
         worlds = [run.world for run in self.runs]
-        is_sampled = any(world.choices.by_chance for world in worlds)
+        is_sampled = any(world.choices.varies_preemption for world in worlds)
         return not is_sampled and any(map(_victims_may_vary, worlds))
 
     def gets_node(self, key: str) -> bool:
@@ -186,12 +188,14 @@ class CommandsRun(Record, dict=True):
 
     def _outcome_of_run(self, run: SimulatedScript, owner: Owner, edits: Edits) -> Outcome:
         # Any other workload that loses pods is a bystander, even if a command names it.
-        reader = replace(run.result.reader, before=self.before, subjects={owner})
+        reader = replace(run.result.effect_reader, before=self.before, target_workloads={owner})
         outcome = EndState(run.world, owner, self.before, reader).outcome()
         if self.ends_early:
             outcome = as_completed(outcome)
         outcome = _without_own_pending_victims(outcome)
-        others = (other for other in run.subjects if other != owner and other.kind != BARE_POD)
+        others = (
+            other for other in run.changed_workloads if other != owner and other.kind != BARE_POD
+        )
         neighbours = (read_outcome(run.world, other, self.before) for other in others)
         stuck = (StuckNeighbour.of(other) for other in neighbours if other.replaces_pods)
         # A Job that is recreated leaves its old pods without an owner, until they are deleted.
@@ -201,7 +205,7 @@ class CommandsRun(Record, dict=True):
             if effect.owner == owner or effect.workload != outcome.workload
         )
         outcome = replace(
-            outcome, effects=tuple(effects), stuck_neighbours=tuple(filter(None, stuck))
+            outcome, effects=tuple(effects), other_stuck_rollouts=tuple(filter(None, stuck))
         )
         return with_moves(outcome, moved_pods(edits), self.before, held_pods(edits))
 
@@ -240,7 +244,7 @@ def _with_new_nodes(
     selectors = (step.edit for step in steps if isinstance(step.edit, AcceptNewPool))
     if not (pool_labels := {edit.key: edit.name for edit in selectors}):
         return cluster
-    nodes = (cluster.nodes[name].node for edit in edits for name in edit.names)
+    nodes = (cluster.nodes[name].node for edit in edits for name in edit.node_names)
     return cluster.with_objects(
         replace(node, metadata=replace(node.metadata, labels={**node.labels, **pool_labels}))
         for node in nodes

@@ -27,15 +27,15 @@ def assess_before_change(fix: Fix, tried: SimulatedEdits, pod: Pod) -> tuple[Fix
     with Allowance(SearchKind.COMMANDS_OF_FIX):
         run = CommandsRun.of(fix.steps, pod, goal.cluster, goal.run.scenario.control_plane)
         if run and run.is_refused:
-            return fix.refused(), tried
+            return fix.after_command_refused(), tried
         if run:
             fix = fix.with_rows(*run.doubt_rows)
         if run and run.is_conclusive:
             simulated = _change_after(run, tried).simulate(goal.run.world.choices.repeat())
-            after = SimulatedEdits(goal, tried.proposed, simulated, tried.preparation)
+            after = SimulatedEdits(goal, tried.proposed, simulated, tried.preparation_run)
             if tried.reaches_goal and not after.reaches_goal:
                 return fix.with_trial(proof=Proof.FAILS_AS_PRINTED), after
-            return fix.with_trial(before_change=run.effects), after
+            return fix.with_trial(effects_before_change=run.effects), after
     return fix, tried
 
 
@@ -48,7 +48,7 @@ def with_outcome_as_printed(
     """
     trials = [after, *after.in_other_orders]
     in_change = combine_across_orders([trial.run.effects for trial in trials])
-    effects = worst_per_workload((*in_change, *(fix.trial.before_change or ())))
+    effects = worst_per_workload((*in_change, *(fix.trial.effects_before_change or ())))
     if after.goal.rollout and not as_script_run(after.run):
         # That simulation begins after the commands, and so cannot name the pods that they evict.
         return fix, replace(of_edits, effects_in_all_orders=effects)

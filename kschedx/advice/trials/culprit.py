@@ -5,7 +5,7 @@ to 20 replicas". The rules and the order of fixes ask here whether a candidate t
 back, and whether it only moves the shortage to another workload. For example, scaling `batch` back
 to 2 does not count as harm to `batch`.
 
-A suspect `is_own` if it has changed the waiting pod's own workload. Its `pods` are the pods that
+A suspect `is_own_workload` if it has changed the waiting pod's own workload. Its `pods` are the pods that
 the change has added or altered.
 """
 
@@ -55,7 +55,7 @@ def outranks_displacers(candidate: Fix, problem: Problem) -> bool:
 
 def _causes_of(problem: Problem) -> Sequence[Suspect]:
     """Return the changes that are to blame for the problem; empty if none is known."""
-    return problem.culprit.causes if problem.culprit else ()
+    return problem.culprit.suspects_or_displacement if problem.culprit else ()
 
 
 def changes_taken_back(candidate: Fix, problem: Problem) -> list[Suspect]:
@@ -101,7 +101,7 @@ def removes_safeguard(candidate: Fix, problem: Problem) -> bool:
 def pods_in_its_place(problem: Problem) -> Sequence[Pod]:
     """Return the pods that have taken the pod's place, or have preempted its predecessor."""
     displacement = problem.culprit.displacement if problem.culprit else None
-    return displacement.pods if displacement else ()
+    return displacement.changed_pods if displacement else ()
 
 
 def _changes_of_other_workloads(problem: Problem) -> list[Suspect]:
@@ -109,13 +109,13 @@ def _changes_of_other_workloads(problem: Problem) -> list[Suspect]:
     return [
         suspect
         for suspect in _causes_of(problem)
-        if suspect.pods and not (suspect.is_own or suspect.is_node_change)
+        if suspect.changed_pods and not (suspect.is_own_workload or suspect.is_node_change)
     ]
 
 
 def blamed_pods(problem: Problem) -> Sequence[Pod]:
     """Return the pods of the other workloads that are to blame."""
-    return [pod for suspect in _changes_of_other_workloads(problem) for pod in suspect.pods]
+    return [pod for suspect in _changes_of_other_workloads(problem) for pod in suspect.changed_pods]
 
 
 def blamed_workloads(problem: Problem) -> set[ObjectName]:
@@ -141,7 +141,7 @@ def workloads_left_short(effects: Iterable[Effect], problem: Problem) -> list[Ef
     def is_left_short(effect: Effect) -> bool:
         if effect.workload.kind == BARE_POD or _runs_to_completion(effect):
             return False
-        return effect.ends_down if effect.workload in blamed else effect.is_harmed
+        return effect.ends_with_no_ready_pod if effect.workload in blamed else effect.is_harmed
 
     return list(filter(is_left_short, effects))
 
@@ -162,9 +162,11 @@ def passes_shortage_on(candidate: Fix, problem: Problem) -> bool:
     bare_pods = [effect for effect in effects if effect.workload.kind == BARE_POD]
     if candidate.edits == (problem.asked_priority,):
         spared.update(effect.workload for effect in bare_pods)
-    elif any(effect.is_bystander and effect.ends_down for effect in bare_pods):
+    elif any(effect.is_bystander and effect.ends_with_no_ready_pod for effect in bare_pods):
         return True
-    has_other_losses = candidate.losses(spared | blamed_workloads(problem)).short > 0
+    has_other_losses = (
+        candidate.count_losses(spared | blamed_workloads(problem)).short_workload_count > 0
+    )
     return has_other_losses or bool(workloads_left_short(effects, problem))
 
 
@@ -179,12 +181,12 @@ def losses_of(candidate: Fix, problem: Problem) -> Losses:
         if _only_gives_back(candidate, suspect, problem)
     ]
     if any(
-        suspect.pods and suspect not in giving_back
+        suspect.changed_pods and suspect not in giving_back
         for suspect in changes_taken_back(candidate, problem)
     ):
-        return candidate.losses()
-    pods = (pod for suspect in giving_back for pod in suspect.pods)
-    return candidate.losses(_workloads_of(pods, problem))
+        return candidate.count_losses()
+    pods = (pod for suspect in giving_back for pod in suspect.changed_pods)
+    return candidate.count_losses(_workloads_of(pods, problem))
 
 
 def _only_gives_back(candidate: Fix, suspect: Suspect, problem: Problem) -> bool:
@@ -192,7 +194,7 @@ def _only_gives_back(candidate: Fix, suspect: Suspect, problem: Problem) -> bool
 
     Return False in any case if it outranks the waiting pod, is a DaemonSet, or has no controller.
     """
-    culprit_pod = suspect.pods[0]
+    culprit_pod = suspect.changed_pods[0]
     if problem.pod is None:
         return False
     owner = culprit_pod.metadata.controller
@@ -201,8 +203,8 @@ def _only_gives_back(candidate: Fix, suspect: Suspect, problem: Problem) -> bool
     if culprit_pod.priority > problem.pod.priority or is_one_per_node(culprit_pod):
         return False
     # A Job may give up all its pods. Others keep their earlier replicas, and at least one.
-    min_pods = 0 if workload_kind(owner).runs_to_completion else suspect.replicas or 1
-    workloads = _workloads_of(suspect.pods, problem)
+    min_pods = 0 if workload_kind(owner).runs_to_completion else suspect.earlier_replicas or 1
+    workloads = _workloads_of(suspect.changed_pods, problem)
     effects = (effect for effect in candidate.trial.effects if effect.workload in workloads)
     if any(effect.after.min < min(min_pods, effect.before) for effect in effects):
         return False
@@ -224,7 +226,7 @@ def outbids(edit: RaisePriority, others: Iterable[Pod]) -> bool:
 def _is_undone_by(suspect: Suspect, edit: Edit, problem: Problem) -> bool:
     """Return whether the edit takes back the suspect's change, or keeps its pods in check."""
     change = suspect.change
-    if suspect.is_own:
+    if suspect.is_own_workload:
         restores_template = (
             type(edit) is UndoRollout
             or isinstance(edit, RestoreValue | LowerRequest)
@@ -232,14 +234,14 @@ def _is_undone_by(suspect: Suspect, edit: Edit, problem: Problem) -> bool:
             or (drops_new_rule(edit, problem) and not _drops_changed_selector(edit, problem))
         )
         # A change of the pod's own workload is either a new revision or a scale-up.
-        return restores_template if suspect.revision else isinstance(edit, ReduceReplicas)
+        return restores_template if suspect.earlier_revision else isinstance(edit, ReduceReplicas)
     match edit:
         case ScaleBack() | UndoOtherRollout() | HoldPods() if len(_causes_of(problem)) == 1:
             return True  # Such an edit is aimed at a culprit, and there is only this one.
         case ScaleBack() | UndoOtherRollout():
-            return edit.owner == change.object.parts
+            return edit.owner == change.object.as_tuple
         case HoldPods() | DeleteBarePod():
-            return any(pod.key in edit.pods for pod in suspect.pods)
+            return any(pod.key in edit.pods for pod in suspect.changed_pods)
         case Uncordon():
             return change.code is ChangeCode.CORDONED and edit.node in change.nodes
         case LabelNode():
@@ -247,7 +249,7 @@ def _is_undone_by(suspect: Suspect, edit: Edit, problem: Problem) -> bool:
         case RaiseQuota():
             return change.object == ObjectName(ResourceQuota.kind_name, *edit.quota.split("/", 1))
         case ManualStep() if edit.deleted_pods:
-            return {pod.key for pod in suspect.pods}.issuperset(edit.deleted_pods)
+            return {pod.key for pod in suspect.changed_pods}.issuperset(edit.deleted_pods)
     return False
 
 

@@ -39,16 +39,18 @@ def edit_change(
     owner = proposed.owner or goal.owner
     scenario = _with_later_edits(goal, edits)
     edits_before_change = tuple(edit for edit in edits if not goal.must_follow_script(edit))
-    _, edited_cluster = apply_all(edits_before_change, goal.pod(owner), goal.cluster)
+    _, edited_cluster = apply_all(edits_before_change, goal.typical_pod(owner), goal.cluster)
     snapshot = edited_cluster.snapshot
 
-    to_roll_out = [workload for edit in edits for workload in edit.other_workloads(snapshot)]
+    to_roll_out = [
+        workload for edit in edits for workload in edit.other_workloads_to_roll_out(snapshot)
+    ]
     for edited_owner, own_edits in {owner: edits, **edits_of_others}.items():
         amend: Callable[[Any], Any] = partial(apply_to_workload, own_edits)
         workload = goal.workload_after(edited_owner)
-        if edited_owner in goal.run.world.subjects:
+        if edited_owner in goal.run.world.target_workloads:
             # The change writes this workload, so the edits become part of the change.
-            scenario = scenario.amended(edited_owner, amend)
+            scenario = scenario.with_amended_workload(edited_owner, amend)
         elif workload is None or amend(workload) == workload:
             continue
         elif cron_job := goal.cron_job(edited_owner):
@@ -61,7 +63,9 @@ def edit_change(
         return scenario, None
 
     # Before a drain, its nodes are cordoned first, so that the new pods are not evicted too.
-    nodes = tuple(name for edit in edits if isinstance(edit, BeforeDrain) for name in edit.nodes)
+    nodes = tuple(
+        name for edit in edits if isinstance(edit, BeforeDrain) for name in edit.nodes_to_cordon
+    )
     steps = Cordon(nodes), Apply(tuple(to_roll_out), deletes_old_pods=True), Settle()
     subjects = frozenset(map(Owner.of, to_roll_out))
     change = Change(steps, subjects, conditions=Conditions(goal.run.world.timing))
@@ -79,7 +83,7 @@ def _with_later_edits(goal: RiskOfChange, edits: Edits) -> Scenario:
     if not (script and later_edits):
         return goal.run.scenario
     after_script = goal.run.world.cluster
-    _, after_edits = apply_all(later_edits, goal.pod(), after_script)
+    _, after_edits = apply_all(later_edits, goal.typical_pod(), after_script)
     edited_objects = [
         after_edits.snapshot.all(kind)[key]
         for kind in LIMIT_KINDS

@@ -26,7 +26,7 @@ class FixRule(Record):
     """The condition of a rule that also gets the competing fixes, which no rule has dropped yet."""
     needs_simulation: bool = True
     """Whether the condition can be asked only after the candidate has been simulated."""
-    keeps_detail: bool = False
+    keeps_fix_in_details: bool = False
     """Whether the candidate stays a fix for --details, and for a card that has nothing better."""
 
     def rejects(self, fix: Fix, problem: Problem, others: Sequence[Fix] = ()) -> bool:
@@ -48,11 +48,13 @@ ONLY_MOVES: Final = FixRule(
 TOO_COSTLY: Final = FixRule("too-costly", "In a large cluster, only --all-fixes simulates it.")
 NO_BETTER: Final = FixRule("no-better", "Another fix does the same, or is of the same kind.")
 NO_PLACE: Final = FixRule(
-    "no-place", "The card is full, or has two fixes that change the same part.", keeps_detail=True
+    "no-place",
+    "The card is full, or has two fixes that change the same part.",
+    keeps_fix_in_details=True,
 )
 LESSER_RISK: Final = FixRule(
     "answers-the-verdict",
     "It is for a lesser risk than the one in the verdict.",
     lambda candidate, _: candidate.relation is Relation.FOR_LESSER_RISK,
-    keeps_detail=True,
+    keeps_fix_in_details=True,
 )

@@ -80,16 +80,16 @@ class GoalSearch(RiskOfChange):
     """The other orders of events in which the change without a fix was simulated."""
     same_cause_goals: Sequence[GoalSearch] = ()
     """The goals of other workloads with the same risk and cause. A fix should help them all."""
-    wants_all: bool = True
+    wants_details: bool = True
     """Whether the user also wants the fixes that the short answer has no place for."""
     shown_fix_count: int = MAX_SHOWN
     """The number of fixes that the answer shows."""
     working_fixes: list[Fix] = field(default_factory=list)
     """The fixes that have worked so far."""
-    failed: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
+    failed_edits: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
     """How a stuck rollout ends with the last edits that did not help, by the codes of the edits."""
-    impossible: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
-    """The edits that cannot go far enough, by their codes. They take precedence over `failed`."""
+    insufficient_edits: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
+    """The edits that cannot go far enough, by their codes. They take precedence over `failed_edits`."""
     obstacles: dict[frozenset[FunnelStage], Evidence] = field(default_factory=dict)
     """A Pending pod for each kind of cause that a rollout meets while nodes are added for it."""
     simulations: dict[tuple[Edits, Owner, bool], SimulatedEdits] = field(default_factory=dict)
@@ -98,8 +98,8 @@ class GoalSearch(RiskOfChange):
     @classmethod
     def of_rollout(cls, analysis: RolloutAnalysis) -> GoalSearch:
         """Return the goal that a stuck rollout completes."""
-        risk = stuck_workload_risk(analysis.worst.owner)
-        return cls(risk, analysis.worst, AssessmentOptions(looks_ahead=False), rollout=analysis)
+        risk = stuck_workload_risk(analysis.worst_run.owner)
+        return cls(risk, analysis.worst_run, AssessmentOptions(looks_ahead=False), rollout=analysis)
 
     @cached_property
     def investigation(self) -> Investigation | None:
@@ -112,7 +112,9 @@ class GoalSearch(RiskOfChange):
         evidence = change.waiting_pod([self.owner])
         if evidence is None:
             return None
-        return investigate(replace(with_autoscaler(evidence, self.run.world), planned=True))
+        return investigate(
+            replace(with_autoscaler(evidence, self.run.world), is_from_unapplied_manifest=True)
+        )
 
     @cached_property
     def problem(self) -> Problem:
@@ -208,34 +210,36 @@ class GoalSearch(RiskOfChange):
             outcome = replace(outcome, added_nodes=())
         return (
             original.outcome.is_matched_by(outcome)
-            and original.rollout.run.outcome is variant.rollout.run.outcome
+            and original.rollout.run_report.outcome is variant.rollout.run_report.outcome
         )
 
-    def tested(self, proposed: ProposedEdits) -> Fix:
+    def simulate_fix(self, proposed: ProposedEdits) -> Fix:
         """Return the proposal as a fix, with its outcome and any reason not to make it."""
         tried = self.simulate(proposed)
         edits = tried.proposed.edits
         model = proposed.source_fix
-        still_failing = tried.still_failing
-        fix = Fix(edits, stated_kind=self.kind_of(proposed)).with_outcome(tried.outcome)
+        still_failing = tried.still_failing_results
+        fix = Fix(edits, remedy_kind_override=self.remedy_kind_of(proposed)).with_outcome(
+            tried.outcome
+        )
         fix = fix.with_trial(still_at_risk=len(still_failing))
         fix = fix.with_price(displaced_count=len(tried.newly_stuck_workloads))
         if still_failing or (tried.rollout and tried.outcome.stop):
-            fix = fix.in_doubt()
+            fix = fix.marked_uncertain()
         if model is not None:
             fix = replace(fix, notes=model.notes, repairs_cause=model.repairs_cause)
             fix = fix.with_price(dips=model.trial.price.dips)
         if self.rollout is None:
-            fix = replace(fix, trial=fix.trial.compared_with(self.run.effects))
-        if tried.owner != self.owner and tried.owner in self.run.world.subjects:
+            fix = replace(fix, trial=fix.trial.with_baseline_effects(self.run.effects))
+        if tried.owner != self.owner and tried.owner in self.run.world.target_workloads:
             fix = replace(fix, other_workload=tried.owner)
         # The edits of a proposal with a `source_fix` are already known to be harmless.
         unchecked_edits = () if model else edits
-        return fix.with_veto(
-            forbidden_reason(unchecked_edits, self.pod(proposed.owner), self.cluster)
+        return fix.with_reason_to_avoid(
+            forbidden_reason(unchecked_edits, self.typical_pod(proposed.owner), self.cluster)
         )
 
-    def kind_of(self, proposed: ProposedEdits) -> RemedyKind:
+    def remedy_kind_of(self, proposed: ProposedEdits) -> RemedyKind:
         """Return the kind of fix that the proposal would be."""
         # The kind of a cut depends on its amount, which the search may have changed since
         # `source_fix`.
@@ -251,7 +255,7 @@ class SimulatedEdits(Record, dict=True):
     proposed: ProposedEdits
     simulated_part: Simulated
     """The simulation that was run. It may cover only one part of a script, such as one rollout."""
-    preparation: Simulated | None = None
+    preparation_run: Simulated | None = None
     """The rollouts that the edits start before the change; None if they start none."""
     same_run: SimulatedEdits | None = None
     """The same simulation as seen for another workload's goal, whose `result` is then reused."""
@@ -261,7 +265,7 @@ class SimulatedEdits(Record, dict=True):
     @cached_property
     def run(self) -> Simulated:
         """The simulation of the whole change."""
-        return self.simulated_part.scenario.whole(self.simulated_part)
+        return self.simulated_part.scenario.whole_simulation(self.simulated_part)
 
     @property
     def owner(self) -> Owner:
@@ -293,9 +297,9 @@ class SimulatedEdits(Record, dict=True):
     def risks(self) -> Sequence[Risk]:
         """The risks of the edited change, and of the rollouts in `preparation`."""
         risks = self.result.assessment.risks
-        if self.preparation is None:
+        if self.preparation_run is None:
             return risks
-        return (*workload_risks(self.preparation.world, self.preparation.effects), *risks)
+        return (*workload_risks(self.preparation_run.world, self.preparation_run.effects), *risks)
 
     @property
     def defeats_change(self) -> bool:
@@ -321,13 +325,13 @@ class SimulatedEdits(Record, dict=True):
         without_edits = rollouts_in(self.goal.run)
         stuck -= {owner for owner, rollout in without_edits.items() if not rollout.succeeds}
         if self.drain:
-            stuck.update(self.drain.unfinished)
+            stuck.update(self.drain.unfinished_workloads)
         return sorted(stuck)
 
     @property
     def world(self) -> World:
         """The simulated cluster at the end of the goal's rollout, or else of the whole change."""
-        return self.rollout.worst.world if self.rollout else self.run.world
+        return self.rollout.worst_run.world if self.rollout else self.run.world
 
     @cached_property
     def same_cause_results(self) -> list[SimulatedEdits]:
@@ -341,29 +345,33 @@ class SimulatedEdits(Record, dict=True):
                     source_fix=self.proposed.source_fix,
                 ),
                 self.simulated_part,
-                self.preparation,
+                self.preparation_run,
                 same_run=self,
             )
             for other in self.goal.same_cause_goals
         ]
 
     @cached_property
-    def still_failing(self) -> list[SimulatedEdits]:
+    def still_failing_results(self) -> list[SimulatedEdits]:
         """The items of `same_cause_results` whose workloads keep the risk."""
         return [other for other in self.same_cause_results if not other.reaches_own_goal]
 
     @property
-    def first_failing(self) -> SimulatedEdits:
+    def for_first_failing_workload(self) -> SimulatedEdits:
         """This simulation as seen for the first workload that keeps the risk, or else `self`."""
-        if self.reaches_own_goal and self.still_failing and not self.proposed.is_for_one_workload:
-            return self.still_failing[0]
+        if (
+            self.reaches_own_goal
+            and self.still_failing_results
+            and not self.proposed.is_for_one_workload
+        ):
+            return self.still_failing_results[0]
         return self
 
     @property
     def refusals(self) -> Sequence[CreationRefusal]:
         """Why the API server refuses a pod of the workload in the end; empty if it does not."""
         if self.rollout is not None:
-            return self.rollout.run.refusals
+            return self.rollout.run_report.refusals
         risk = self.goal.risk
         if risk.code is RiskCode.NO_ROLLOUT and origin_of(risk).refusal:
             # The refusal comes only in a later rollout, so it is read from the remaining risks.
@@ -382,11 +390,18 @@ class SimulatedEdits(Record, dict=True):
         """The full quotas that stop any workload which the change writes, or puts at risk."""
         world = self.run.world
         owners = (
-            owner for subject in world.subjects for owner in world.store.with_replica_sets(subject)
+            owner
+            for subject in world.target_workloads
+            for owner in world.store.with_replica_sets(subject)
         )
-        refusals = [*map(world.blocked.reasons.get, sorted(owners)), *self.first_failing.refusals]
+        refusals = [
+            *map(world.blocked.reasons.get, sorted(owners)),
+            *self.for_first_failing_workload.refusals,
+        ]
         return [
-            refusal for refusal in refusals if isinstance(refusal, QuotaRefusal) and refusal.need
+            refusal
+            for refusal in refusals
+            if isinstance(refusal, QuotaRefusal) and refusal.requested_amount
         ]
 
     @property
@@ -398,10 +413,10 @@ class SimulatedEdits(Record, dict=True):
         if self.goal.risk.code is not RiskCode.NO_RESTART:
             return None
         if self.owner.kind == CronJob.kind_name:
-            runs = self.result.next_runs
-            return runs.failing.get(ObjectName(*self.owner)) if runs else None
+            runs = self.result.next_cron_job_runs
+            return runs.newly_failing.get(ObjectName(*self.owner)) if runs else None
         restarts = self.result.restarts
-        return restarts.failing.get(self.owner) if restarts else None
+        return restarts.newly_failing.get(self.owner) if restarts else None
 
     @property
     def world_after_deletions(self) -> World | None:
@@ -411,8 +426,8 @@ class SimulatedEdits(Record, dict=True):
         """
         if self.goal.risk.code is not RiskCode.NO_RESTART:
             return None
-        replacements = self.result.replacements
-        return replacements.result.world if self.owner in replacements.failing else None
+        replacements = self.result.on_delete_replacements
+        return replacements.result.world if self.owner in replacements.newly_failing else None
 
     def pending_pods(self, owners: Sequence[Owner]) -> list[LivePod]:
         """Return the new pods of these workloads that have no node in the end."""
@@ -441,10 +456,12 @@ class SimulatedEdits(Record, dict=True):
             # `gets_node` is None if that is unknown.
             return next_pod.evidence() if next_pod and next_pod.gets_node is False else None
         if self.rollout is not None:
-            live = self.rollout.worst.stuck_pod
-            return evidence_of(self.rollout.worst.world, live) if live and not live.node else None
+            live = self.rollout.worst_run.stuck_pod
+            return (
+                evidence_of(self.rollout.worst_run.world, live) if live and not live.node else None
+            )
 
-        pods = self.pending_pods([*owners, *sorted(world.subjects)])
+        pods = self.pending_pods([*owners, *sorted(world.target_workloads)])
         if not pods:
             # A preempted pod may fit nowhere else, or never come back. Room for the pod that
             # preempts it spares it too.
@@ -455,7 +472,7 @@ class SimulatedEdits(Record, dict=True):
     def reaches_goal(self) -> bool:
         """Whether the risk is gone for all workloads that the proposal is for."""
         return self.reaches_own_goal and (
-            self.proposed.is_for_one_workload or not self.still_failing
+            self.proposed.is_for_one_workload or not self.still_failing_results
         )
 
     @cached_property
@@ -467,11 +484,13 @@ class SimulatedEdits(Record, dict=True):
         goal = self.goal
         run = self.run
         risk = self.goal.risk
-        is_prepared = self.preparation is None or self.preparation.succeeds
+        is_prepared = self.preparation_run is None or self.preparation_run.succeeds
         if goal.rollout is not None:
-            completes = self.rollout is not None and not self.rollout.run.outcome.may_not_finish
+            completes = (
+                self.rollout is not None and not self.rollout.run_report.outcome.may_not_finish
+            )
             if self.rollout is not None and risk.code is RiskCode.HELD:
-                completes = self.rollout.run.outcome is RolloutOutcome.COMPLETES
+                completes = self.rollout.run_report.outcome is RolloutOutcome.COMPLETES
             return completes and is_prepared
         if goal.drain is not None:
             return (
@@ -484,7 +503,7 @@ class SimulatedEdits(Record, dict=True):
             return False
         if (
             why_undecided(run.world, goal.owner)
-            or run.result.reader.effect(goal.owner).ends_with_fewer_pods
+            or run.result.effect_reader.effect_on(goal.owner).ends_with_fewer_pods
         ):
             return False
         restarts = self.result.restarts if risk.code is RiskCode.NO_RESTART else None
@@ -517,13 +536,17 @@ class SimulatedEdits(Record, dict=True):
         return trials
 
     @cached_property
-    def next_rollout(self) -> Stop | None:
+    def next_rollout_stop(self) -> Stop | None:
         """What stops a later restart, once the edits have let a stuck rollout complete.
 
         None if nothing does, or if no restart was simulated.
         """
         rollout = self.rollout
-        if rollout and self.proposed.edits and rollout.run.outcome is RolloutOutcome.COMPLETES:
+        if (
+            rollout
+            and self.proposed.edits
+            and rollout.run_report.outcome is RolloutOutcome.COMPLETES
+        ):
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 # The restart changes the same simulated cluster. So the cached properties that
                 # describe its present state are computed first.
@@ -535,14 +558,14 @@ class SimulatedEdits(Record, dict=True):
                     self.reaches_goal,
                     rollout.pending_investigation,
                 )
-                return find_stop_of_restart(rollout.worst.result, rollout.worst.item)
+                return find_stop_of_restart(rollout.worst_run.result, rollout.worst_run.item)
         return None
 
     def with_next_rollout(self, candidate: Fix) -> Fix:
         """Return the candidate with `next_rollout` recorded in its outcome."""
-        if candidate.outcome is None or self.next_rollout is None:
+        if candidate.outcome is None or self.next_rollout_stop is None:
             return candidate
-        outcome = replace(candidate.outcome, next_rollout=self.next_rollout)
+        outcome = replace(candidate.outcome, next_rollout=self.next_rollout_stop)
         return candidate.with_trial(outcome=outcome)
 
     @cached_property
@@ -559,12 +582,14 @@ class SimulatedEdits(Record, dict=True):
         # The pods that are not Ready now, and whose replacements are assumed to become Ready.
         failing_pods = []
         if self.rollout is not None:
-            outcome = workload_outcome(self.rollout.worst, before)
+            outcome = workload_outcome(self.rollout.worst_run, before)
             outcome = replace(outcome, replaces_pods=outcome.replaces_pods or not outcome.waiting)
-            if self.preparation:
-                earlier = (replace(each, is_subject=False) for each in self.preparation.effects)
+            if self.preparation_run:
+                earlier = (
+                    replace(each, is_change_target=False) for each in self.preparation_run.effects
+                )
                 outcome = replace(outcome, effects=worst_per_workload((*outcome.effects, *earlier)))
-            failing_pods = before.unready.failing_pods_of(self.owner)
+            failing_pods = before.unready_pods.failing_pods_of(self.owner)
         elif self.drain is not None and self.goal.drain is not None:
             if edits:
                 end_state = self.drain_run.end_state
@@ -574,8 +599,13 @@ class SimulatedEdits(Record, dict=True):
             failing_pods = _restarted_failing_pods(edits, before)
         else:
             outcome = read_outcome(self.run.world, self.owner, before)
-            is_written = self.preparation is not None or self.owner in self.run.world.subjects
-            effects = *self.run.effects, *(self.preparation.effects if self.preparation else ())
+            is_written = (
+                self.preparation_run is not None or self.owner in self.run.world.target_workloads
+            )
+            effects = (
+                *self.run.effects,
+                *(self.preparation_run.effects if self.preparation_run else ()),
+            )
             outcome = replace(
                 outcome,
                 replaces_pods=outcome.replaces_pods and is_written,
@@ -593,4 +623,4 @@ class SimulatedEdits(Record, dict=True):
 def _restarted_failing_pods(edits: Edits, before: InitialState) -> list[LivePod]:
     """Return the failing pods of the workloads that a fix restarts. Their fault may recur."""
     owners = (edit.owner for edit in edits if isinstance(edit, RestartElsewhere))
-    return [live for owner in owners for live in before.unready.failing_pods_of(owner)]
+    return [live for owner in owners for live in before.unready_pods.failing_pods_of(owner)]

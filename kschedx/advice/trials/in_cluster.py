@@ -25,13 +25,13 @@ class InCluster(FixContext):
     def assess(self, fix: Fix) -> Fix:
         # A follow-up works only after the fix before it, and pasted output has no controllers.
         stands_alone = fix.is_simulated and fix.relation is not Relation.FOLLOW_UP
-        if self.outcomes is None or not stands_alone or self.scope.cluster.snapshot.unknown:
+        if self.outcomes is None or not stands_alone or self.scope.cluster.snapshot.unknown_fields:
             return fix
         tested = self.outcomes.assessed(fix, self.scope.pod)
         outcome = tested.outcome
         if outcome is None or outcome is fix.outcome:
             return tested
-        dips = tuple(Dip.all_of(outcome, self.scope, self.scope.baseline))
+        dips = tuple(Dip.all_of(outcome, self.scope, self.scope.outcome_without_fix))
         return with_price(tested.with_price(dips=dips), self.scope)
 
     def repeat(self, fix: Fix) -> Repetition | None:
@@ -40,9 +40,9 @@ class InCluster(FixContext):
     def describe(self, fix: Fix) -> Fix:
         return describe_fix(fix, self.scope)
 
-    def priced(self, fix: Fix) -> Fix:
+    def price_fix(self, fix: Fix) -> Fix:
         """Return the fix in this context, and with the price by which it is compared with others.
 
         A harmful fix is never offered, and so needs no price.
         """
-        return replace(fix if fix.veto else with_price(fix, self.scope), context=self)
+        return replace(fix if fix.reason_to_avoid else with_price(fix, self.scope), context=self)

@@ -63,7 +63,7 @@ def with_missing_objects(fix: Fix, problem: Problem) -> Fix:
     For a planned change, the search has added these edits already, in order to simulate them.
     """
     pod, cluster = problem.pod, problem.cluster
-    if problem.is_foreseen or pod is None or cluster is None or not fix.is_simulated:
+    if problem.is_predicted or pod is None or cluster is None or not fix.is_simulated:
         return fix
     source = problem.workload or pod
     more = edits_for_missing_objects(fix.edits, problem.obstacles, source, cluster.snapshot)
@@ -73,4 +73,4 @@ def with_missing_objects(fix: Fix, problem: Problem) -> Fix:
     steps = FILL_IN_VALUES, *steps_for_edits(more, pod, cluster), *own_steps
     fix = replace(fix, edits=(*fix.edits, *more)).with_steps(steps)
     outcomes = fix.context.outcomes if isinstance(fix.context, InCluster) else None
-    return outcomes.tested(fix, pod) if outcomes and fix.outcome else fix
+    return outcomes.simulate_fix(fix, pod) if outcomes and fix.outcome else fix

@@ -46,7 +46,9 @@ def repeat_drain(tried: SimulatedEdits, owners: Collection[Owner]) -> Repetition
         return None
     if len(first_drain.world.store.pods) > _MAX_PODS:
         return None
-    usual_replicas = {edit.owner: edit.before for edit in edits if type(edit) is AddReplicaForDrain}
+    usual_replicas = {
+        edit.owner: edit.replicas_before for edit in edits if type(edit) is AddReplicaForDrain
+    }
     result = _back_to_normal(tried.simulated_part, first_drain.maintenance.nodes, usual_replicas)
     control_plane = first_drain.maintenance.control_plane
     world = result.world  # Each further step changes this object in place.
@@ -55,14 +57,14 @@ def repeat_drain(tried: SimulatedEdits, owners: Collection[Owner]) -> Repetition
         plan = Maintenance(control_plane, world.snapshot, (node,), _OPTIONS)
         result = result.continue_with(Drain(plan))
         drain = SimulatedMaintenance.of(plan, result, cast("DrainEnd", result.action_results[-1]))
-        for blocked in drain.blocked:
+        for blocked in drain.blocked_pods:
             owner = world.store.workload_of(blocked.pod)
             # If some pod's scheduling could not be checked, the block may depend on that.
             is_known = not world.not_checked or stays_despite_room(drain, blocked)
             if owner in owners and blocked.budgets and is_known:
                 return Repetition(
                     Occasion.DRAIN,
-                    lasts=False,
+                    is_lasting=False,
                     budgets=blocked.budgets,
                     has_several_workloads=len(owners) > 1,
                     had_extra_replica=owner in usual_replicas,
@@ -70,9 +72,9 @@ def repeat_drain(tried: SimulatedEdits, owners: Collection[Owner]) -> Repetition
                 )
         was_outage = tried.goal.risk.code is RiskCode.OUTAGE
         if was_outage and any(
-            effect.owner in owners and effect.goes_down for effect in drain.effects
+            effect.owner in owners and effect.has_outage for effect in drain.effects
         ):
-            return Repetition(Occasion.DRAIN, lasts=False)
+            return Repetition(Occasion.DRAIN, is_lasting=False)
         # A budget of another workload may have stopped the drain before these pods left. That is
         # not the same problem, and proves nothing.
         pods = (live for workload in owners for live in active_pods_of(workload, world.store))
@@ -81,7 +83,7 @@ def repeat_drain(tried: SimulatedEdits, owners: Collection[Owner]) -> Repetition
             return None
         result = result.continue_with(Uncordon(node), Settle())
     has_tested_all = all(nodes) and len(nodes) <= _MAX_DRAINS
-    return Repetition(Occasion.DRAIN, lasts=True) if has_tested_all else None
+    return Repetition(Occasion.DRAIN, is_lasting=True) if has_tested_all else None
 
 
 def _back_to_normal(

@@ -65,12 +65,12 @@ def repeat_rollout(
         # Here those are the very point.
         effects = EffectReader(fixed.world, fixed.world.initial, set()).effects
         if any(effect.is_harmed for effect in effects):
-            return Repetition(Occasion.RELEASE, lasts=False)
+            return Repetition(Occasion.RELEASE, is_lasting=False)
     repetition = None if is_large else _simulate_restart(owner, fixed, plane)
     # A moved or held pod may come back while a later rollout has freed the room. That is up to
     # chance, so one good run promises nothing.
     others_may_return = held_pods(edits) or any(isinstance(edit, MovePod) for edit in edits)
-    if repetition and repetition.lasts and others_may_return:
+    if repetition and repetition.is_lasting and others_may_return:
         return None
     return repetition
 
@@ -106,15 +106,19 @@ def _simulate_restart(owner: Owner, fixed: Result, plane: ControlPlane) -> Repet
             # Timing often chooses the victims, so they are certain only if they stay the same.
             in_other_order = _evicted_workloads(rollout.simulate(Choices(takes_last_option=True)))
             is_certain = set(evicted) <= set(in_other_order)
-            return Repetition(Occasion.ROLLOUT, lasts=False, evicted=evicted, is_certain=is_certain)
-        return Repetition(Occasion.ROLLOUT, lasts=True) if worst.replaces_pods else None
+            return Repetition(
+                Occasion.ROLLOUT, is_lasting=False, evicted_workloads=evicted, is_certain=is_certain
+            )
+        return Repetition(Occasion.ROLLOUT, is_lasting=True) if worst.replaces_pods else None
     if (
         worst.stop.code not in LACKING_STOP_CODES
     ):  # It stops for another reason, such as a partition.
         return None
     # The failure counts as certain if it also comes with the opposite choice at every step.
     is_certain = not rollout.simulate(Choices(takes_last_option=True)).succeeds
-    return Repetition(Occasion.ROLLOUT, lasts=False, stop=worst.stop, is_certain=is_certain)
+    return Repetition(
+        Occasion.ROLLOUT, is_lasting=False, next_rollout_stop=worst.stop, is_certain=is_certain
+    )
 
 
 def _evicted_workloads(simulated: SimulatedRollout) -> tuple[ObjectName, ...]:
@@ -123,4 +127,6 @@ def _evicted_workloads(simulated: SimulatedRollout) -> tuple[ObjectName, ...]:
     The gap in the workload's own pods does not count, as its strategy asks for that.
     """
     effects = simulated.effects
-    return tuple(effect.workload for effect in effects if effect.is_bystander and effect.dips)
+    return tuple(
+        effect.workload for effect in effects if effect.is_bystander and effect.has_ready_pod_drop
+    )

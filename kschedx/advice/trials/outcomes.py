@@ -71,7 +71,7 @@ class OutcomeSimulator:
         self._unwanted: dict[tuple[_Key, WantedOutcome], Outcome] = {}
         """The outcomes whose simulation was stopped early, since the caller had no use for them."""
 
-    def of(
+    def outcome_of(
         self, edits: Edits, pod: Pod, wanted: WantedOutcome = WantedOutcome.ANY
     ) -> Outcome | None:
         """Return how far the pod's workload gets with these edits; None at the work limit.
@@ -108,7 +108,7 @@ class OutcomeSimulator:
                     self._not_restarted[key] = experiment
         return self._known.get(key) or self._unwanted.get((key, wanted))
 
-    def simulate(self, edits: Edits, pod: Pod) -> Outcome:
+    def outcome_without_work_limit(self, edits: Edits, pod: Pod) -> Outcome:
         """Like `of`, but never cut short by the work limit. It is for edits that the user names."""
         experiment = self._experiment(edits, pod)
         outcome = _run_experiment(experiment, edits, WantedOutcome.ANY)
@@ -149,7 +149,7 @@ class OutcomeSimulator:
         pending = (live for live in active_pods_of(experiment.owner, world.store) if not live.node)
         return next((evidence_of(world, live) for live in pending), None)
 
-    def of_group(self, edits: Edits, pods: Sequence[Pod]) -> Outcome | None:
+    def outcome_of_group(self, edits: Edits, pods: Sequence[Pod]) -> Outcome | None:
         """Return how far these waiting pods get, in one order of events; None at the work limit.
 
         The pods may belong to different workloads. The edits must not change the pods themselves.
@@ -157,20 +157,20 @@ class OutcomeSimulator:
         group = frozenset(pod.key for pod in pods)
         if not edits:
             return self._waiting.shared_outcome_for(pods[0], group)
-        experiment = replace(self._experiment(edits, pods[0]), group=group)
+        experiment = replace(self._experiment(edits, pods[0]), pending_pod_keys=group)
         with Allowance(SearchKind.ROLLOUT_OF_FIX):
             return add_moved_pods(
                 experiment.first_outcome(), moved_pods(edits), experiment.before, held_pods(edits)
             )
         return None
 
-    def tested(self, fix: Fix, pod: Pod, wanted: WantedOutcome = WantedOutcome.ANY) -> Fix:
+    def simulate_fix(self, fix: Fix, pod: Pod, wanted: WantedOutcome = WantedOutcome.ANY) -> Fix:
         """Return the fix with its outcome."""
-        return fix.with_outcome(self.of(fix.edits, pod, wanted))
+        return fix.with_outcome(self.outcome_of(fix.edits, pod, wanted))
 
     def with_all_victims(self, edits: Edits, pod: Pod) -> Outcome | None:
         """Like `of`, but if pods are preempted, sample the chance that decides which ones."""
-        outcome = self.of(edits, pod)
+        outcome = self.outcome_of(edits, pod)
         if edits and outcome and outcome.harm.most:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 sampled = _run_experiment(self._experiment(edits, pod), edits, WantedOutcome.ANY)
@@ -190,7 +190,7 @@ class OutcomeSimulator:
         with Allowance(SearchKind.COMMANDS_OF_FIX):
             run = CommandsRun.of(fix.steps, pod, self.cluster, self.control_plane, owner)
             if run and run.is_refused:
-                return fix.refused()
+                return fix.after_command_refused()
             if run:
                 fix = fix.with_rows(*run.doubt_rows)
             if run and run.is_conclusive and of_edits and not of_edits.queue:
@@ -203,7 +203,7 @@ class OutcomeSimulator:
             return fix
         tested = fix.with_outcome(outcome)
         # A remedy may have had a doubt that no simulation shows.
-        return tested if fix.trial.proof is Proof.of(of_edits) else tested.in_doubt()
+        return tested if fix.trial.proof is Proof.of(of_edits) else tested.marked_uncertain()
 
     def of_steps(self, steps: Sequence[Step], edits: Edits, pod: Pod) -> Outcome | None:
         """Return how far the pod's workload gets with the steps' commands; None if that is unknown.
@@ -270,7 +270,7 @@ class OutcomeSimulator:
             else self._without_next_rollout(edits, pod, WantedOutcome.REACHES_GOAL)
         )
         if goal is None or not goal.reaches_goal:
-            return self.tested(fix, pod, wanted)
+            return self.simulate_fix(fix, pod, wanted)
 
         # New nodes that follow another edit may be needless, if an autoscaler then adds them.
         has_extra_nodes = any(isinstance(edit, AddNode) for edit in edits[1:])
@@ -278,10 +278,10 @@ class OutcomeSimulator:
             edit.milder_versions() or isinstance(edit, LowerRequest) for edit in edits
         )
         if not may_be_milder:
-            return self.tested(fix, pod)
+            return self.simulate_fix(fix, pod)
         # If mere waiting does as well, any amount would seem to be enough.
-        if goal.is_matched_by(self.of((), pod)):
-            return self.tested(fix, pod)
+        if goal.is_matched_by(self.outcome_of((), pod)):
+            return self.simulate_fix(fix, pod)
 
         def outcome_of(milder_edits: Edits) -> Outcome | None:
             as_good = WantedOutcome.REACHES_GOAL if goal.victims else WantedOutcome.WITHOUT_VICTIMS
@@ -295,8 +295,8 @@ class OutcomeSimulator:
 
         edits = minimize_amounts(edits, is_enough)
         if edits != fix.edits:
-            fix = replace(fix, edits=edits).with_trial(nodes=())
-        fix = self.tested(fix, pod)
+            fix = replace(fix, edits=edits).with_trial(best_nodes=())
+        fix = self.simulate_fix(fix, pod)
         if is_costly:  # The refinements below would take many more simulations.
             return fix
         fix = fix.with_rows(*highest_request_rows(edits, is_enough, outcome_of, pod, self.cluster))
@@ -320,15 +320,15 @@ class OutcomeSimulator:
             return fix  # Nothing is known to stop the next rollout.
 
         def lasts(deeper_cut: Edits) -> bool:
-            outcome = self.of(deeper_cut, pod)
+            outcome = self.outcome_of(deeper_cut, pod)
             return bool(outcome and goal.is_matched_by(outcome) and outcome.next_rollout is None)
 
         deeper_cut = find_lasting_cut(fix.edits, lasts)
         if deeper_cut == fix.edits:
             return fix
-        return self.tested(replace(fix, edits=deeper_cut).with_trial(nodes=()), pod).with_rows(
-            NEXT_ROLLOUT_NOTE
-        )
+        return self.simulate_fix(
+            replace(fix, edits=deeper_cut).with_trial(best_nodes=()), pod
+        ).with_rows(NEXT_ROLLOUT_NOTE)
 
     def _experiment(self, edits: Edits, pod: Pod) -> Experiment:
         """Set up the simulation of the pod's workload in the cluster with the edits."""
@@ -350,7 +350,9 @@ class OutcomeSimulator:
             is_left_to_controller = workload and any(isinstance(edit, PodEdit) for edit in edits)
             if not is_left_to_controller:
                 cluster = self._recreate_pods(experiment, edits, pod, edited_pod, cluster)
-        others = [other for edit in edits for other in edit.other_workloads(cluster.snapshot)]
+        others = [
+            other for edit in edits for other in edit.other_workloads_to_roll_out(cluster.snapshot)
+        ]
         experiment = replace(
             experiment, snapshot=cluster.snapshot, item=workload, other_workloads=others
         )
@@ -449,10 +451,10 @@ def with_node_join_times(experiment: Experiment, edits: Edits) -> Experiment:
     """Return the experiment with the times at which the nodes that the edits add may join."""
     # With `count_at_once`, the number of nodes is enough only if they join one at a time.
     one_by_one = (edit for edit in edits if isinstance(edit, AddNode) and edit.count_at_once)
-    in_turn = [name for edit in one_by_one for name in edit.names]
+    in_turn = [name for edit in one_by_one for name in edit.node_names]
     # Nodes that are added after another kind of edit may join only once that has had its effect.
     late: list[str] = []
     for edit in dropwhile(lambda edit: isinstance(edit, AddNode), edits):
         if isinstance(edit, AddNode):
-            late.extend(name for name in edit.names if name not in in_turn)
-    return replace(experiment, sequential_nodes=in_turn, late_nodes=late)
+            late.extend(name for name in edit.node_names if name not in in_turn)
+    return replace(experiment, sequential_nodes=in_turn, late_joining_nodes=late)

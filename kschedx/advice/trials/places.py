@@ -23,7 +23,7 @@ MAX_PER_SIDE: Final = 2
 def would_be_shown(kind: RemedyKind, known: Sequence[Fix]) -> bool:
     """Return whether a fix of this kind could get a place on a card, beside the `known` fixes."""
     # Only a complete fix without losses, of an equal or more preferred kind, is sure to come first.
-    allowed_fixes = (fix for fix in known if fix.solves_problem and not any(fix.losses()))
+    allowed_fixes = (fix for fix in known if fix.solves_problem and not any(fix.count_losses()))
     count_by_side = Counter(
         fix.remedy_kind.side for fix in allowed_fixes if fix.remedy_kind <= kind
     )

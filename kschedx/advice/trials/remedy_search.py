@@ -38,7 +38,7 @@ class RemedySearch(ABC):
     """The fixes that have worked so far, and the steps that cannot be simulated."""
     pod: Pod
     """The pod for which edits are made. It need not wait, and may not exist yet."""
-    outcomes: OutcomeSimulator | None
+    outcome_simulator: OutcomeSimulator | None
     """The simulator for edits in `cluster`, without the user's change; None if there is none."""
     is_tested_with_change: bool = False
     """Whether edits are tested by simulating the user's whole change with them."""
@@ -93,15 +93,18 @@ class RemedySearch(ABC):
         evidence = self.problem.evidence
         if evidence is None or self.problem.ends_by_waiting:
             return False  # No pod waits, or its rejection ends by itself and so needs no fix.
-        return any(evidence.attempt.grouped.example_causes(kind) for kind in kinds)
+        return any(evidence.attempt.grouped_traces.example_causes(kind) for kind in kinds)
 
-    def tested(self, candidate: Fix) -> Fix:
+    def simulate_fix(self, candidate: Fix) -> Fix:
         """Return the candidate with the outcome of its edits."""
         return candidate.with_outcome(self.outcome(candidate.edits))
 
     def has_fix(self, code: str) -> bool:
         """Return whether a complete, harmless fix has an edit with this code, like "add-node"."""
-        return any(fix.solves_problem and not fix.veto and code in fix.codes for fix in self.fixes)
+        return any(
+            fix.solves_problem and not fix.reason_to_avoid and code in fix.codes
+            for fix in self.fixes
+        )
 
     def note_failure(self, code: str, message: str, reason: str) -> None:  # noqa: B027
         """Record why an edit is impossible. By default, do nothing: only a rollout reports that."""
@@ -118,13 +121,13 @@ def add_to_fixes(candidate: Fix, fixes: list[Fix]) -> None:
     """
     for index, fix in enumerate(fixes):
         step = fix.manual_step
-        if step is None or not step.edits or candidate.veto:
+        if step is None or not step.edits or candidate.reason_to_avoid:
             continue
         if candidate.edits[: len(step.edits)] == step.edits:
             fixes[index] = replace(
                 candidate,
                 source_step=step,
-                stated_kind=step.remedy,
+                remedy_kind_override=step.remedy,
                 repairs_cause=fix.repairs_cause,
                 relation=fix.relation,
             )

@@ -80,7 +80,7 @@ def highest_request_rows(
         return
     above_limit = (replace(cut, after=low + step), *deletions)
     victims = _new_victims(outcome_of(edits), outcome_of(above_limit))
-    yield Row(Label.NOTE, _describe_limit(cut, low, victims), is_computed=True)
+    yield Row(Label.NOTE, _describe_limit(cut, low, victims), is_from_simulation=True)
 
 
 def _new_victims(with_fix: Outcome | None, above_limit: Outcome | None) -> list[str]:
@@ -106,7 +106,7 @@ def _guess_limits(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> Iterator
     resource = cut.resource
     label_keys = pod.labels.keys()
     rest_of_pod = cluster.view(pod).requests.get(resource, 0) - cut.before
-    for name in sorted(TargetPools(pod, cluster).open_nodes)[:_MAX_NODES]:
+    for name in sorted(TargetPools(pod, cluster).allowed_nodes)[:_MAX_NODES]:
         node = cluster.nodes[name]
         # The node as it is, or once an old pod of the workload has left. Equal label keys are a
         # cheap sign of the same workload.

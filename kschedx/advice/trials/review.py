@@ -60,7 +60,7 @@ class Review:
         only --details would show is still worth simulating.
         """
         for rule in self.rules:
-            if rule.needs_simulation or (rule.keeps_detail and with_details):
+            if rule.needs_simulation or (rule.keeps_fix_in_details and with_details):
                 continue
             if rule.rejects(candidate, self.problem, known):
                 self.reject(candidate, rule)
@@ -73,7 +73,7 @@ class Review:
 
     def would_show(self, candidate: Fix) -> bool:
         """Return False if a rule moves the candidate to --details, as far as is known yet."""
-        rules = (rule for rule in self.rules if rule.keeps_detail)
+        rules = (rule for rule in self.rules if rule.keeps_fix_in_details)
         return not any(rule.rejects(candidate, self.problem) for rule in rules)
 
     def apply_rules(self, simulated: Iterable[Fix]) -> list[Fix]:
@@ -83,13 +83,13 @@ class Review:
         """
         kept = list(simulated)
         for rule in self.rules:
-            if not (rule.needs_simulation or rule.keeps_detail):
+            if not (rule.needs_simulation or rule.keeps_fix_in_details):
                 continue  # `is_worth_simulating` applies this rule.
             others, kept = kept, []
             for candidate in others:
                 if not rule.rejects(candidate, self.problem, others):
                     kept.append(candidate)
-                elif rule.keeps_detail:
+                elif rule.keeps_fix_in_details:
                     kept.append(replace(candidate, rule=candidate.rule or rule.name))
                 else:
                     self.reject(candidate, rule)

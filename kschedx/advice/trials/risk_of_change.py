@@ -67,9 +67,9 @@ class RiskOfChange(Record, dict=True):
         world = self.run.world
         risk = self.risk
         if self.blockers is not None:
-            live = self.blockers.stuck.blocked[0].pod
+            live = self.blockers.stuck_run.blocked_pods[0].pod
         elif risk.workload is not None:
-            return risk.effect.owner if risk.effect else Owner(*risk.workload.parts)
+            return risk.effect.owner if risk.effect else Owner(*risk.workload.as_tuple)
         else:  # The risk is the outage of a webhook.
             interrupted = (
                 backend
@@ -81,7 +81,7 @@ class RiskOfChange(Record, dict=True):
         return world.store.workload_of(live) or Owner.of(live.pod)
 
     @property
-    def name(self) -> str:
+    def workload_name(self) -> str:
         """The name of the workload at risk, as the user knows it."""
         return self.risk.workload.name if self.risk.workload else self.owner.name
 
@@ -116,7 +116,7 @@ class RiskOfChange(Record, dict=True):
         if owner.kind == CronJob.kind_name:
             earlier = self.cluster.snapshot.get(CronJob, f"{owner.namespace}/{owner.name}")
             return earlier.next_run() if earlier else None
-        run = self.rollout.worst if self.rollout else self.run
+        run = self.rollout.worst_run if self.rollout else self.run
         return run.world.initial.store.workloads.get(owner)
 
     def cron_job(self, owner: Owner) -> CronJob | None:
@@ -125,7 +125,7 @@ class RiskOfChange(Record, dict=True):
             return None
         return self.run.world.snapshot.get(CronJob, f"{owner.namespace}/{owner.name}")
 
-    def pod(self, owner: Owner | None = None) -> Pod:
+    def typical_pod(self, owner: Owner | None = None) -> Pod:
         """Return a typical pod of a workload, by default of the one at risk.
 
         It is made from the template if the change writes the workload, if that has no pods, or if
@@ -139,7 +139,9 @@ class RiskOfChange(Record, dict=True):
         pods = active_pods_of(owner, world.initial.store) or active_pods_of(owner, world.store)
         workload = self.workload_after(owner)
         needs_new_pod = (
-            owner in world.subjects or not pods or operator_of_pod(pods[0].pod, world.snapshot)
+            owner in world.target_workloads
+            or not pods
+            or operator_of_pod(pods[0].pod, world.snapshot)
         )
         if workload is not None and needs_new_pod:
             return pod_from_template(workload.template, workload, workload.name, {}, "")
@@ -148,7 +150,7 @@ class RiskOfChange(Record, dict=True):
     @property
     def has_editable_template(self) -> bool:
         """Whether the workload at risk can get another template, before the change or in it."""
-        is_written = self.owner in self.run.world.subjects
+        is_written = self.owner in self.run.world.target_workloads
         return (
             is_written
             or isinstance(self.workload_after(), Rollable)

@@ -46,7 +46,7 @@ def problem_of_risk(
         problem,
         change=UserChange(
             template_before=stored.template if stored else None,
-            creates_workload=stored is None and goal.owner in goal.run.world.subjects,
+            creates_workload=stored is None and goal.owner in goal.run.world.target_workloads,
         ),
         exceeds_quota=any(isinstance(refusal, QuotaRefusal) for refusal in refusals),
     )
@@ -56,24 +56,24 @@ def problem_of_risk(
         # the rules about a pod's priority from dropping that fix.
         is_victim = bool(preemptors_of(goal.owner, goal.run.world))
         return replace(problem, pod=None) if is_victim else problem
-    pending = analysis.worst.stuck_pod
+    pending = analysis.worst_run.stuck_pod
     return replace(
         problem,
         pod=pending.pod if pending else analysis.pod,
         culprit=_culprit_of(analysis),
-        waits_for_old_pods=bool(analysis.worst.old_pods) and not analysis.run.thieves,
+        waits_for_old_pods=bool(analysis.worst_run.old_pods) and not analysis.run_report.thieves,
     )
 
 
 def _culprit_of(analysis: RolloutAnalysis) -> Culprit | None:
     """Blame the other pods that take the room which the rollout frees; None if none does."""
     cluster = analysis.cluster
-    store = analysis.worst.world.store
-    keys = (competitor.pod for competitor in analysis.run.thieves)
+    store = analysis.worst_run.world.store
+    keys = (competitor.pod for competitor in analysis.run_report.thieves)
     competitors = [live.pod for live in store.pods.with_keys(keys)]
     if not competitors:
         return None
     name = top_workload(competitors[0], cluster.snapshot)
     change = RecentChange(ChangeCode.PLACE_TAKEN, name, str(name), "takes the place")
     running = sum(bool(pod.spec.node_name) for pod in replicas(competitors[0], cluster))
-    return Culprit((), displacement=Suspect(change, tuple(competitors), replicas=running))
+    return Culprit((), displacement=Suspect(change, tuple(competitors), earlier_replicas=running))

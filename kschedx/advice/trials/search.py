@@ -44,7 +44,7 @@ class ProposedEdits(Record):
     """How often the search has added edits to the first set. `search` sets it."""
     is_alternative: bool = False
     """Whether a complete fix is known, so that a partial one is useless. `search` sets it."""
-    is_exact: bool = False
+    has_final_amounts: bool = False
     """Whether the amounts are as small as they should be, so that the search leaves them."""
     source_fix: Fix | None = None
     """The candidate that these edits come from, if a remedy has already found them harmless."""
@@ -77,11 +77,11 @@ class Solver(Generic[T]):
         """Test the proposed edits, and return a fix if they work.
 
         Otherwise, return an extended proposal to test next, or None to give up. If the fix must not
-        be made, its `veto` has the reason, from the rules in `kschedx.advice.harm`.
+        be made, its `reason_to_avoid` has the reason, from the rules in `kschedx.advice.harm`.
         """
         raise NotImplementedError
 
-    def kind_of(self, edits: Edits) -> RemedyKind:
+    def remedy_kind_of(self, edits: Edits) -> RemedyKind:
         """Return the kind of fix that these edits would be."""
         return remedy_kind_of(edits)
 
@@ -122,7 +122,9 @@ def search(
     # The block ends early, with the fixes so far, if it uses up its allowance of work.
     with Allowance(SearchKind.FIXES) as allowance:
         for proposed in solver.proposals():
-            untested = Fix(proposed.edits, stated_kind=solver.kind_of(proposed.edits))
+            untested = Fix(
+                proposed.edits, remedy_kind_override=solver.remedy_kind_of(proposed.edits)
+            )
             has_complete_fix = limits.is_solved or any(fix.solves_problem for fix in card_fixes)
             # A search that extends an earlier one is meant to find more, so it saves no work.
             is_solved = has_complete_fix and not known
@@ -139,7 +141,7 @@ def search(
             if isinstance(result, FixRule):
                 review.reject(untested, result)
             else:
-                kept = vetoed_fixes if result.veto else fixes
+                kept = vetoed_fixes if result.reason_to_avoid else fixes
                 if _is_redundant(result, kept, limits):
                     review.reject(result, NO_BETTER)
                 else:
@@ -185,7 +187,7 @@ def _is_redundant(fix: Fix, kept: Sequence[Fix], limits: SearchLimits) -> bool:
     if limits.max_per_kind is None:
         return any(set(other.edits) == set(fix.edits) for other in kept)
     same_kind = _count_same_kind(fix.edits, kept)
-    if fix.veto:
+    if fix.reason_to_avoid:
         return same_kind > 0
     return same_kind >= limits.max_per_kind or any(_makes_unnecessary(other, fix) for other in kept)
 
@@ -251,10 +253,10 @@ def _makes_unnecessary(earlier: Fix, fix: Fix) -> bool:
     earlier_rules = frozenset(edit.rule or edit for edit in earlier.edits)
     rules = frozenset(edit.rule or edit for edit in fix.edits)
     same_victims = (
-        bool(fix.trial.evicts)
-        and earlier.trial.evicts == fix.trial.evicts
+        bool(fix.trial.evicted_pods)
+        and earlier.trial.evicted_pods == fix.trial.evicted_pods
         and earlier.codes == fix.codes
     )
     is_longer = len(fix.edits) > len(earlier.edits) > 1 and fix.edits[0] == earlier.edits[0]
     is_alike = earlier_rules == rules or same_victims or is_longer
-    return is_alike and set(fix.trial.nodes) <= set(earlier.trial.nodes)
+    return is_alike and set(fix.trial.best_nodes) <= set(earlier.trial.best_nodes)

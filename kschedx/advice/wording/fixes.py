@@ -51,7 +51,7 @@ def scope_for(
 
 def describe_fix(fix: Fix, scope: FixScope) -> Fix:
     """Return a delivered fix with its action and its rows; a harmful one as a warning."""
-    if fix.veto:
+    if fix.reason_to_avoid:
         return fix.with_description(_warning(fix, scope))
     step = fix.manual_step
     fix = _describe_manual_step(fix, step, scope) if step else _describe_edits(fix, scope)
@@ -164,14 +164,14 @@ def _describe_manual_step(fix: Fix, step: ManualStep, scope: FixScope) -> Fix:
 
     If the step changes the pod template, the rows say what the restart costs.
     """
-    restart = estimate_restart(fix.edits, scope) if step.in_template else RestartPrice()
+    restart = estimate_restart(fix.edits, scope) if step.changes_template else RestartPrice()
     rows = *step.untested_rows, *_restart_rows(fix, restart), *fix.delivery.rows
     return fix.with_description(step.action, rows)
 
 
 def _warning(fix: Fix, scope: FixScope) -> str:
     """Return the sentence "Do not ..." for a harmful fix; empty if none of its edits has one."""
-    return next(filter(None, (edit.warning(scope, fix.veto) for edit in fix.edits)), "")
+    return next(filter(None, (edit.warning(scope, fix.reason_to_avoid) for edit in fix.edits)), "")
 
 
 # The rows on what a fix achieves, and on what it costs.
@@ -190,34 +190,38 @@ def _effect_rows(fix: Fix, scope: FixScope, restart: RestartPrice) -> Iterator[R
         rollout = RolloutAfterFix.NEW if restart.starts_rollout else RolloutAfterFix.RUNNING
         yield from outcome_rows(fix.outcome, scope, rollout, _name_new_place(fix))
         # The baseline is the outcome without the fix. `harm.most` counts evictions at worst.
-        avoids_evictions = scope.baseline and scope.baseline.victims and not fix.outcome.harm.most
+        avoids_evictions = (
+            scope.outcome_without_fix
+            and scope.outcome_without_fix.victims
+            and not fix.outcome.harm.most
+        )
         if avoids_evictions and AddNode.code in fix.codes and not scope.is_new_pod:
             yield Row(Label.UNSURE, "until the new nodes are Ready, the evictions may still happen")
 
 
 def _name_new_place(fix: Fix) -> str:
     """Name the nodes that the pod gets with the fix; empty if the fix only adds those nodes."""
-    nodes = fix.trial.nodes or (fix.outcome.nodes[:1] if fix.outcome else ())
+    nodes = fix.trial.best_nodes or (fix.outcome.nodes[:1] if fix.outcome else ())
     if not nodes or all(isinstance(edit, AddNode) for edit in fix.edits):
         return ""
     names = ["the new node" if is_new_node(name) else name for name in nodes]
-    return join_best_node_names(names, fix.trial.other_nodes)
+    return join_best_node_names(names, fix.trial.lower_scoring_nodes)
 
 
 def _unsimulated_rows(fix: Fix, scope: FixScope) -> Iterator[Row]:
     """Yield what is known of a fix that was not simulated, and at most replayed for one pod."""
     if fix.relation is Relation.FOLLOW_UP:
         yield not_simulated_row("removes the pod's second obstacle")
-    elif fix.is_simulated and fix.trial.nodes:
+    elif fix.is_simulated and fix.trial.best_nodes:
         yield result_row("one pod fits a node")
         yield Row(Label.UNSURE, "whether all pods then start was not simulated")
-    elif not any(row.label is Label.RESULT and row.is_computed for row in fix.notes):
-        yield not_simulated_row(fix.source_step.result if fix.source_step else "")
-    if fix.trial.evicts:
+    elif not any(row.label is Label.RESULT and row.is_from_simulation for row in fix.notes):
+        yield not_simulated_row(fix.source_step.expected_result if fix.source_step else "")
+    if fix.trial.evicted_pods:
         yield Row(
             Label.HARM,
-            f"evicts {scope.pods(fix.trial.evicts)} to schedule one pod",
-            is_computed=True,
+            f"evicts {scope.describe_pods(fix.trial.evicted_pods)} to schedule one pod",
+            is_from_simulation=True,
         )
     if fix.trial.is_estimate:
         yield Row(Label.UNSURE, "that number is estimated from the requests of the waiting pods")

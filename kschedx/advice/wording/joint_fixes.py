@@ -32,23 +32,23 @@ def with_words_of_parts(fix: Fix, parts: Sequence[Fix]) -> Fix:
     rows = (row for part in parts for row in part.notes if row.label is not Label.RESULT)
     return replace(
         fix,
-        title=f"{fix.action}, and likewise in {join_few_names(fix.delivery.also_in)}",
+        title=f"{fix.action}, and likewise in {join_few_names(fix.delivery.other_workload_names)}",
         notes=tuple(_merge_equal_statements(list(dict.fromkeys((*fix.notes, *rows))))),
     )
 
 
 def _merge_equal_statements(rows: Sequence[Row]) -> list[Row]:
     """Return the rows, with those merged that say the same about different workloads."""
-    # `of_workload` splits a row into a workload's name, and words that can follow several names.
+    # `workload_and_plural_text` splits a row into a workload's name, and words that can follow several names.
     names_by_statement: dict[str, list[str]] = {}
     for row in rows:
-        if row.of_workload and not row.is_detail:
-            name, statement = row.of_workload
+        if row.workload_and_plural_text and not row.is_detail:
+            name, statement = row.workload_and_plural_text
             names_by_statement.setdefault(statement, []).append(name)
     merged = []
     for row in rows:
-        if row.of_workload and not row.is_detail:
-            _, statement = row.of_workload
+        if row.workload_and_plural_text and not row.is_detail:
+            _, statement = row.workload_and_plural_text
             names = names_by_statement[statement]
             if len(names) > 1:
                 text = f"{join_all(names)} {statement}"

@@ -86,10 +86,10 @@ def _result_rows(
     outcome: Outcome, scope: FixScope, rollout: RolloutAfterFix, where: str
 ) -> Iterator[Row]:
     """Yield the Result rows. If success depends on the order of events, they give the best case."""
-    shown = outcome.best if outcome.may_fail else outcome
+    shown = outcome.best_case if outcome.may_fail else outcome
     scale_up = describe_added_nodes(shown)  # Words such as "Karpenter adds 2 nodes", or empty.
     text = _describe_achievement(shown, scope, rollout, "" if scale_up else where)
-    if scope.baseline and scope.baseline.victims and not outcome.harm.most:
+    if scope.outcome_without_fix and scope.outcome_without_fix.victims and not outcome.harm.most:
         text += ", without an eviction"
     if scale_up:
         text = f"{scale_up}, and {text}"
@@ -102,11 +102,13 @@ def _result_rows(
     else:
         yield result_row(text)
     # A nominated pod gets its node with or without the fix.
-    nominated = {pod.key for pods in scope.cluster.nominated.values() for pod in pods}
+    nominated = {pod.key for pods in scope.cluster.nominated_pods.values() for pod in pods}
     others = [key for key in shown.others_placed if key not in nominated]
     if shown.reaches_goal and others:
-        pods = inflect(len(others), scope.pods(others), f"{len(others)} pods of other workloads")
-        yield Row(Label.RESULT, f"also schedules {pods}", is_computed=True)
+        pods = inflect(
+            len(others), scope.describe_pods(others), f"{len(others)} pods of other workloads"
+        )
+        yield Row(Label.RESULT, f"also schedules {pods}", is_from_simulation=True)
 
 
 def _describe_achievement(
@@ -131,7 +133,7 @@ def _describe_achievement(
         )
         return f"{pods} created and scheduled"
     falls_short = outcome.placed < outcome.waiting or not (outcome.reaches_goal or outcome.waiting)
-    if falls_short and not outcome.best.placed:
+    if falls_short and not outcome.best_case.placed:
         return "this alone is not enough"
     if falls_short or outcome.waiting > 1:
         return describe_scheduled_pods(outcome, _name_counted_pods(outcome, scope))
@@ -167,7 +169,7 @@ def _describe_stopped_rollout(outcome: Outcome, stop: Stop, rollout: RolloutAfte
 
 def _pods_were_not_created(scope: FixScope) -> bool:
     """Return whether the pods that the workload lacks do not exist, instead of being Pending."""
-    stop = scope.baseline.stop if scope.baseline else None
+    stop = scope.outcome_without_fix.stop if scope.outcome_without_fix else None
     if stop is not None and stop.code is StopCode.REFUSED:
         return True
     return not scope.is_new_pod and scope.pod.key not in scope.cluster.snapshot.all(Pod)
@@ -175,7 +177,7 @@ def _pods_were_not_created(scope: FixScope) -> bool:
 
 def _harm_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]:
     """Yield the fix's costs: fewer Ready pods, evictions, Pending pods and stuck rollouts."""
-    baseline = scope.baseline
+    baseline = scope.outcome_without_fix
     yield from (dip.row for dip in Dip.all_of(outcome, scope, baseline))
     if outcome.victims and baseline and baseline.harm.summary_key == outcome.harm.summary_key:
         yield Row(Label.NOTE, f"still {all_victims(outcome, scope)}, as without this fix")
@@ -185,8 +187,12 @@ def _harm_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]:
     # many.
     displaced_anyway = baseline.displaced if baseline else ()
     if len(outcome.displaced) > max(outcome.harm.most_pending, len(displaced_anyway)):
-        yield Row(Label.HARM, f"leaves {scope.pods(outcome.displaced)} Pending", is_computed=True)
-    for stuck in outcome.stuck_neighbours:
+        yield Row(
+            Label.HARM,
+            f"leaves {scope.describe_pods(outcome.displaced)} Pending",
+            is_from_simulation=True,
+        )
+    for stuck in outcome.other_stuck_rollouts:
         name = describe_workloads([stuck.workload], scope)
         verb = "gets" if stuck.is_certain else "may get"
         wanted = format_count(stuck.wanted, "pod")
@@ -201,7 +207,7 @@ def _harm_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]:
 
 def drain_rows(outcome: Outcome, end_state: DrainEndState, scope: FixScope) -> Iterator[Row]:
     """Yield how a drain ends with a fix, and the harm that the fix adds."""
-    baseline = scope.baseline or outcome
+    baseline = scope.outcome_without_fix or outcome
     without_fix = baseline.drain or end_state
     if without_fix.completes:
         yield result_row("no evicted pod stays Pending")
@@ -209,7 +215,9 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, scope: FixScope) -> I
         # A drain leaves its nodes cordoned, and an upgrade leaves none.
         yield result_row(f"the {'drain' if without_fix.cordoned else 'upgrade'} completes")
     if others := outcome.others_placed:
-        yield Row(Label.RESULT, f"also schedules {scope.pods(others)}", is_computed=True)
+        yield Row(
+            Label.RESULT, f"also schedules {scope.describe_pods(others)}", is_from_simulation=True
+        )
 
     # An effect is what happens to the Ready pods of one workload.
     worse_effects = effects_worse_than(end_state.effects, without_fix.effects)
@@ -219,14 +227,16 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, scope: FixScope) -> I
     still_short = [
         effect.workload
         for effect in end_state.effects
-        if effect.is_harmed and effect.unplaced and effect not in worse_effects
+        if effect.is_harmed and effect.unplaced_count and effect not in worse_effects
     ]
     if still_short:
         names = describe_workloads(still_short, scope)
         yield harm_row(f"evicted pods of {names} still stay Pending")
     # Any drain lowers the number of Ready pods for a moment. That is the price of the fix only for
     # a workload whose budget has prevented it without the fix.
-    spared_owners = {effect.owner for effect in without_fix.effects if not effect.dips}
+    spared_owners = {
+        effect.owner for effect in without_fix.effects if not effect.has_ready_pod_drop
+    }
     if dip := dip_clause([effect for effect in worse_effects if effect.owner in spared_owners]):
         yield harm_row(dip)
     yield from lost_data_rows(end_state, scope, without_fix)
@@ -234,7 +244,7 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, scope: FixScope) -> I
 
     # Preemptions are listed only if they do more harm than without the fix.
     newly_broken_budgets = set(outcome.broken_budgets) - set(baseline.broken_budgets)
-    going_down = {effect.workload for effect in worse_effects if effect.goes_down}
+    going_down = {effect.workload for effect in worse_effects if effect.has_outage}
     causes_outage = any(evictions.workload in going_down for evictions in outcome.preempted)
     if newly_broken_budgets or causes_outage or set(outcome.victims) - set(baseline.victims):
         yield from eviction_rows(outcome, scope, with_fates=False)
@@ -250,12 +260,14 @@ def _pending_rows(end_state: DrainEndState, scope: FixScope) -> Iterator[Row]:
     workloads = [
         outcome.workload
         for outcome in end_state.workloads
-        if outcome.pending and outcome.workload not in short_workloads
+        if outcome.pending_replacements and outcome.workload not in short_workloads
     ]
     suffix = _while_cordoned(end_state)
     # A claim is tied if its local volume keeps the replacement of a pod Pending.
     workload_by_claim = {
-        claim: workload for workload, claim in end_state.tied_claims if workload in workloads
+        claim: workload
+        for workload, claim in end_state.local_claims_by_workload
+        if workload in workloads
     }
     if workload_by_claim:
         names = describe_workloads(list(dict.fromkeys(workload_by_claim.values())), scope)

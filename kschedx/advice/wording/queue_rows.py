@@ -22,10 +22,14 @@ def queue_rows(outcome: Outcome, end_state: QueueEndState) -> Iterator[Row]:
     # `rescue` says what may still get a node for a pod that fits none: an autoscaler or preemption.
     if end_state.rescue:
         yield Row(
-            Label.HARM if end_state.preempts else Label.RESULT, end_state.rescue, is_computed=True
+            Label.HARM if end_state.is_rescue_by_preemption else Label.RESULT,
+            end_state.rescue,
+            is_from_simulation=True,
         )
     if end_state.evicted:
-        yield Row(Label.HARM, f"evicts {join_few_names(end_state.evicted)}", is_computed=True)
+        yield Row(
+            Label.HARM, f"evicts {join_few_names(end_state.evicted)}", is_from_simulation=True
+        )
 
 
 def _describe_achievement(outcome: Outcome, end_state: QueueEndState) -> str:

@@ -67,7 +67,7 @@ def try_script(
     cannot be read, or if nothing changes because the input lacks the kind that a command names.
     """
     result = assess_with_pod_metrics(partial(_assess, script, setup, options), snapshot, setup)
-    run = as_script_run(result.worst)
+    run = as_script_run(result.worst_run)
     assessment = result.assessment
     assert run is not None
     commands = run.commands
@@ -77,7 +77,7 @@ def try_script(
             raise with_line_number(command.error, command.line)
     outcome = change_outcome(assessment)
     error = None
-    if not any(end.has_changed_cluster for end in run.ends):
+    if not any(end.has_changed_cluster for end in run.command_ends):
         error = _first_refusal(run)
         # A command that waits, such as `kubectl rollout status`, completes without any change.
         waits = any(isinstance(command, WaitFor) for command in commands)
@@ -94,10 +94,10 @@ def try_script(
     )
 
     prediction = _prediction(result, run)
-    tried_commands = tuple(_report_command(command, run.ends) for command in commands)
+    tried_commands = tuple(_report_command(command, run.command_ends) for command in commands)
 
     def build_report(fixes: ChangeFixes | None) -> ScriptReport:
-        fix_rows = (*fixes.rows, *filter(None, [fixes.later_obstacle])) if fixes else ()
+        fix_rows = (*fixes.blame_rows, *filter(None, [fixes.later_obstacle_row])) if fixes else ()
         return ScriptReport(
             scheduler=setup.scheduler.name,
             version_assumed=setup.version_assumed,
@@ -109,11 +109,11 @@ def try_script(
             outlook=" ".join(filter(None, sentences)),
             effects=result.effects,
             assumptions=(describe_timing(options.timing), _AT_ONCE),
-            search=result.search,
+            search=result.order_search,
             commands=tried_commands,
             undone=tuple(risk.message for risk in assessment.risks if risk.code is RiskCode.UNDONE),
             already_broken=broken,
-            blamed=fixes.blamed if fixes else (),
+            blamed=fixes.blamed_parts if fixes else (),
             fixes=fixes.items if fixes else (),
             rejected_fixes=fixes.rejected if fixes else (),
             rollout=rollout.report(fixes) if rollout else None,
@@ -122,7 +122,7 @@ def try_script(
         )
 
     report = build_report(fixes=None)
-    if not options.fixes:
+    if not options.with_fixes:
         return report
     on_settled(report, Settled.VERDICT if assessment.issues else Settled.ROWS)
     return build_report(_search_fixes(result, run, wants_all=options.all_fixes))
@@ -146,7 +146,7 @@ def _first_refusal(run: SimulatedScript) -> KschedxError | None:
     Raises KschedxError if a command names an object of a kind that the input lacks. That is a
     mistake in the question and no refusal, because the cluster may well have the object.
     """
-    for end in run.ends:
+    for end in run.command_ends:
         if end.command.program != "kubectl":
             continue
         if end.refusal is not None:
@@ -178,7 +178,7 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
     if result.effects:
         affected = {effect.owner for effect in result.effects}
         events = (event for event in run.world.events if workload_of_event(event) in affected)
-        ready_times = [event.at for event in events if event.code == "ready"]
+        ready_times = [event.at_seconds for event in events if event.code == "ready"]
         if not ready_times:
             return f"{subject} would complete"
         return (
@@ -190,14 +190,16 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
     # No workload gains or loses a pod while the script runs.
     if result.without_room_anyway:  # These CronJobs had no room before the change either.
         return f"{subject} would stop or start no pod, and make no later run worse"
-    if run.deferred:  # These objects, such as CronJobs, get their pods only after the script.
-        return f"the pods of {join_few_names(list(map(str, run.deferred)))} would run"
-    if any(end.has_changed_cluster for end in run.ends):
+    if (
+        run.deferred_writes
+    ):  # These objects, such as CronJobs, get their pods only after the script.
+        return f"the pods of {join_few_names(list(map(str, run.deferred_writes)))} would run"
+    if any(end.has_changed_cluster for end in run.command_ends):
         return "no pod stops or starts, and the running pods could be replaced as before"
-    # `without_effect` says why a command changes nothing, and is empty for most commands. A reason
+    # `no_effect_reason` says why a command changes nothing, and is empty for most commands. A reason
     # is given only if it is the same for all commands.
-    reason, *other_reasons = {end.command.without_effect for end in run.ends}
-    if not reason and all(end.request.writes for end in run.ends):
+    reason, *other_reasons = {end.command.no_effect_reason for end in run.command_ends}
+    if not reason and all(end.request.writes for end in run.command_ends):
         reason = "it changes no field that scheduling reads"
     if reason and not other_reasons:
         return f"{subject} would stop or start no pod, as {reason}"
@@ -208,7 +210,7 @@ def _only_recovers(result: ChangeResult, broken: Sequence[BrokenWorkload]) -> bo
     """Return whether all that a harmless script does is to roll out a workload that recovers."""
     recovering = [workload.workload for workload in broken if workload.recovers]
     affected = [effect.workload for effect in result.effects]
-    is_rollout = bool(result.rollouts) and not (result.drain or result.flow)
+    is_rollout = bool(result.rollouts) and not (result.drain or result.script_flow_text)
     return is_rollout and affected == recovering and result.assessment.verdict is Verdict.OK
 
 
@@ -221,13 +223,13 @@ def _describe_gains(result: ChangeResult, described: Collection[ObjectName]) -> 
     if result.assessment.verdict is not Verdict.OK:
         return ""
     rollouts = result.rollouts if len(result.summaries) > 1 else ()
-    scaled = {rollout.worst.owner for rollout in rollouts if rollout.only_scales}
-    rolled_out = {rollout.worst.owner for rollout in rollouts} - scaled
+    scaled = {rollout.worst_run.owner for rollout in rollouts if rollout.only_scales}
+    rolled_out = {rollout.worst_run.owner for rollout in rollouts} - scaled
     # The effects have the lowest share of Ready pods first, so a short list keeps the worst.
     rollout_clauses = [
         f"{effect.workload} {ready_clause(effect)}"
         for effect in result.effects
-        if effect.owner in rolled_out and effect.expected
+        if effect.owner in rolled_out and effect.expected_ready_count
     ]
     summarized = result.summaries if main_summary(result) else ()
     final_states = []
@@ -264,9 +266,9 @@ def _outcome_and_objects(end: CommandEnd) -> tuple[ChangeOutcome, list[ObjectNam
         outcome = ChangeOutcome.STUCK
     elif request.is_undecided:
         outcome = ChangeOutcome.NOT_CHECKED
-    elif command.without_effect or (command.may_change_cluster and not end.has_changed_cluster):
+    elif command.no_effect_reason or (command.may_change_cluster and not end.has_changed_cluster):
         outcome = ChangeOutcome.NO_EFFECT
-    items = [write.item for write in request.changes]
+    items = [write.item for write in request.relevant_writes]
     # A drain and a wait are about the objects that they name, whether or not they write them.
     if isinstance(command, DrainNodes | WaitFor):
         items = request.found_objects

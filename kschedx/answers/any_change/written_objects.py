@@ -51,12 +51,12 @@ def writes_of_manifests(
     snapshot: Snapshot, change: ManifestChange, setup: Setup
 ) -> Sequence[Write]:
     """Return the writes with which a tool such as kubectl or Helm would apply the manifests."""
-    return list(plan_apply(change, snapshot, setup.server).sync.writes.values())
+    return list(plan_apply(change, snapshot, setup.server_release).sync.writes.values())
 
 
 def write_of_edit(old: Rollable, new: Rollable, snapshot: Snapshot, setup: Setup) -> Write:
     """Return the write that patches the workload `old` into `new`, such as with another image."""
-    server = Server(snapshot, setup.server)
+    server = Server(snapshot, setup.server_release)
     document = server.document(old)
     patch = {"spec": as_document(new)["spec"]}
     return server.update(old, strategically_patched(document, patch, schema_in(document)))
@@ -82,11 +82,11 @@ def writes_needing_pod_dry_run(writes: Sequence[Write]) -> Iterator[Write]:
     """
     already_tested = set()
     for write in writes:
-        question = write.dry_run.question
+        question = write.dry_run.unsent_question
         if question and question.with_pod:
             already_tested.add(write.name)
     for write in writes:
-        new = write.after.typed
+        new = write.after.typed_object
         has_one_template = isinstance(new, Workload) and len(new.templates) == 1
         if has_one_template and _gets_more_pods(write) and write.name not in already_tested:
             yield write
@@ -94,12 +94,12 @@ def writes_needing_pod_dry_run(writes: Sequence[Write]) -> Iterator[Write]:
 
 def _gets_more_pods(write: Write) -> bool:
     """Return whether the write is for an existing workload that creates more pods."""
-    old = write.before.typed
-    new = write.after.typed
+    old = write.before.typed_object
+    new = write.after.typed_object
     if not (isinstance(old, Workload) and isinstance(new, Workload)):
         return False
-    # The empty writes from `writes_of_script` stand for new pods. They have no `named` object.
-    return write.named is None or new.replicas > old.replicas
+    # The empty writes from `writes_of_script` stand for new pods. They have no `requested_object` object.
+    return write.requested_object is None or new.replicas > old.replicas
 
 
 def required_config_objects(
@@ -113,8 +113,8 @@ def required_config_objects(
     """
     names: list[tuple[str, str, str]] = []
     for write in writes:
-        old = write.before.typed
-        new = write.after.typed
+        old = write.before.typed_object
+        new = write.after.typed_object
         old_requirements = (old and requirements_of(old, snapshot)) or ()
         new_requirements = (new and requirements_of(new, snapshot)) or ()
         gets_pods = write.starts_rollout or write.may_hide_rollout or _gets_more_pods(write)

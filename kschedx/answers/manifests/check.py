@@ -74,7 +74,9 @@ def check_cluster(  # noqa: PLR0913
     configuration cannot be read.
     """
     settings = settings or CheckSettings()
-    assumed_cluster_notes = (describe_assumed_cluster(snapshot),) if snapshot.assumed_nodes else ()
+    assumed_cluster_notes = (
+        (describe_assumed_cluster(snapshot),) if snapshot.invented_node_count else ()
+    )
     find_in = partial(
         _collect_findings, change=change, setup=setup, settings=settings, with_fixes=with_fixes
     )
@@ -100,7 +102,7 @@ def check_cluster(  # noqa: PLR0913
         add_fixes(finding, lacks_node=lacks_assumed_node(finding, change, snapshot))
         for finding in _without_repeated_risks(reported)
     ]
-    if any(finding.suspects for finding in reported):
+    if any(finding.suspect_fields for finding in reported):
         reported = list(with_fields(reported, manifests))
 
     failing = {finding.object for finding in reported if is_error(finding)}
@@ -125,7 +127,7 @@ def check_cluster(  # noqa: PLR0913
         compared_to_base=change.base is not None,
         outcome=worst_outcome(map(outcome_of, new)),
         checked=_list_checked_objects(applied, new),
-        not_checked=tuple(sorted({f.object for f in new if f.leaves_unchecked})),
+        not_checked=tuple(sorted({f.object for f in new if f.leaves_object_unchecked})),
         deleted=tuple(sorted(map(ObjectName.of, plan.pruned))),
         rolled_out=tuple(target.shown_name for target in applied.targets if _rolls_out(target)),
         seem_unchanged=plan.seem_unchanged,
@@ -135,7 +137,7 @@ def check_cluster(  # noqa: PLR0913
     )
     all_notes = (*manifests.skipped_notes, *plan.notes(), *limits, *_batch_scheduler_notes(applied))
     notes = CheckNotes(all_notes, limits, manifests.skipped_notes, additions)
-    findings = tuple(sorted(reported, key=lambda finding: finding.order))
+    findings = tuple(sorted(reported, key=lambda finding: finding.sort_key))
     return CheckResult(findings, accepted_count, apply, notes)
 
 
@@ -146,7 +148,7 @@ def _list_checked_objects(
     plan = applied.plan
     manifests = plan.manifests
     targets = (
-        Checked(target.shown_name, target.place, target.change) for target in applied.targets
+        Checked(target.shown_name, target.place, target.difference) for target in applied.targets
     )
     hooks = (
         Checked(ObjectName.of(hook.item), manifests.source(hook.item), NEW)
@@ -185,26 +187,30 @@ def _collect_findings(
     Return the new findings, the findings that the base has too, and the simulation.
     """
     control_plane = control_plane_of(setup, snapshot)
-    if snapshot.assumed_nodes and change.base is not None:
+    if snapshot.invented_node_count and change.base is not None:
         # An assumed cluster does not run the previous version yet, so install that first.
         snapshot = with_base_installed(snapshot, change.base, control_plane)
         control_plane = control_plane_of(setup, snapshot)
 
     node_loss = (
-        settings.node_loss and RULE_OF_TOPIC[RiskTopic.NODE_LOSS].code not in settings.disabled
+        settings.node_loss
+        and RULE_OF_TOPIC[RiskTopic.NODE_LOSS].code not in settings.disabled_rules
     )
     options = AssessmentOptions(
-        order="worst", reports_existing_problems=True, node_loss=node_loss, lists_obstacles=True
+        event_order="worst",
+        reports_existing_problems=True,
+        tests_node_loss=node_loss,
+        lists_obstacles=True,
     )
     find_in = partial(find, control_plane, options, with_fixes=with_fixes)
     plan = plan_apply(change, snapshot, control_plane.server)
     findings, applied = find_in(plan)
     # A finding about the input itself is always reported, even if the base has it too.
-    about_input = [finding for finding in findings if finding.about_input]
-    findings = [finding for finding in findings if not finding.about_input]
+    about_input = [finding for finding in findings if finding.is_about_unchecked_input]
+    findings = [finding for finding in findings if not finding.is_about_unchecked_input]
     if (removals := find_unknown_removals(plan, change)) is not None:
         # It is unknown whether the apply removes what the manifests lack, so check both cases.
-        findings_if_removed, _ = find_in(removals.removing, with_fixes=False)
+        findings_if_removed, _ = find_in(removals.plan_if_removed, with_fixes=False)
         findings = merge_removal_cases(findings, findings_if_removed, removals)
     new, in_base = compare_with_base(findings, change, plan, find_in)
     return [*_without_repeated_failures(new), *about_input], in_base, applied
@@ -214,7 +220,7 @@ def _rolls_out(target: Target) -> bool:
     """Return whether the apply replaces the pods of an existing workload."""
     workload = target.rollable
     return (
-        target.change == CHANGED
+        target.difference == CHANGED
         and workload is not None
         and workload.replaces_pods
         and workload.replicas > 0
@@ -267,10 +273,10 @@ def _without_repeated_risks(findings: Sequence[Finding]) -> list[Finding]:
 
 def _queued_resources(manifests: Manifests) -> Iterator[tuple[ObjectName, Source | None]]:
     """Yield the custom resources that name a queue of Kueue, each with its place in the files."""
-    for resource in manifests.custom:
+    for resource in manifests.custom_resources:
         if QUEUE_LABEL in resource.labels:
             yield ObjectName(resource.kind, resource.namespace, resource.name), resource.source
-    for item in custom_resources_in(manifests.objects):
+    for item in custom_resources_in(manifests.applied_objects):
         if QUEUE_LABEL in item.metadata.labels:
             yield ObjectName.of(item), manifests.source(item)
 

@@ -133,7 +133,7 @@ class RenderedRepository:
                 *unaccounted_files(repository, self._all_roots, self.renderer),
                 *unrendered_templates(repository, self._all_roots, self.renderer),
             )
-            manifests = replace(manifests, unread=(*manifests.unread, *unread))
+            manifests = replace(manifests, skipped_inputs=(*manifests.skipped_inputs, *unread))
             manifests = _with_errors(manifests, broken_values)
         return replace(change, manifests=manifests, base=base, prune=prune, is_since_commit=True)
 
@@ -165,7 +165,7 @@ class RenderedRepository:
             findings, apply, notes = placed[0], results[0].apply, results[0].notes
         else:
             merged = _merge_findings(placed, self.clusters)
-            findings = tuple(sorted(merged, key=lambda finding: finding.order))
+            findings = tuple(sorted(merged, key=lambda finding: finding.sort_key))
             apply = CheckedApply.across([result.apply for result in results])
             notes = CheckNotes.across([result.notes for result in results])
         checked_cluster_count = sum(bool(result.apply.checked) for result in results)
@@ -190,7 +190,7 @@ class RenderedRepository:
 
 
 def _with_errors(manifests: Manifests, errors: Sequence[Unrendered]) -> Manifests:
-    return replace(manifests, unrendered=(*manifests.unrendered, *errors))
+    return replace(manifests, unrendered_folders=(*manifests.unrendered_folders, *errors))
 
 
 def _without_notes_on_broken_files(changes: Sequence[ManifestChange]) -> Iterator[ManifestChange]:
@@ -198,15 +198,15 @@ def _without_notes_on_broken_files(changes: Sequence[ManifestChange]) -> Iterato
     broken_files: set[str] = set()
     for change in changes:
         # For an error in a plain file, `folder` holds the path of the file.
-        errors = change.manifests.unrendered
+        errors = change.manifests.unrendered_folders
         broken_files.update(error.folder for error in errors if error.tool == FILE)
     for change in changes:
         unread = tuple(
             entry
-            for entry in change.manifests.unread
+            for entry in change.manifests.skipped_inputs
             if entry.kind != FILE or entry.name not in broken_files
         )
-        yield replace(change, manifests=replace(change.manifests, unread=unread))
+        yield replace(change, manifests=replace(change.manifests, skipped_inputs=unread))
 
 
 def _merge_findings(
@@ -218,14 +218,14 @@ def _merge_findings(
         for finding in findings:
             # The same text can be an inherited warning in one cluster, and an error in another.
             gravity = finding.severity, finding.assessment.verdict, bool(finding.harmed)
-            key = finding.key, finding.message, finding.points_at, gravity
+            key = finding.key, finding.message, finding.reported_position, gravity
             _, names = groups.setdefault(key, (finding, []))
             names.append(cluster.name)
     for finding, names in groups.values():
         # A cluster is named after its folder, so the path of the file may already show it.
-        path = finding.points_at.file if finding.points_at else ""
+        path = finding.reported_position.file if finding.reported_position else ""
         path_shows_cluster = len(names) == 1 and path.startswith(f"{names[0]}/")
         is_top_folder = names == ["."]
-        needs_no_note = finding.about_input or path_shows_cluster or is_top_folder
+        needs_no_note = finding.is_about_unchecked_input or path_shows_cluster or is_top_folder
         rows = () if needs_no_note else [Row(Label.NOTE, f"in {join_all(names)}")]
         yield replace(finding.with_rows(*rows), clusters=tuple(names))

@@ -85,10 +85,12 @@ class FindingPlaces:
         build = subject.build_chain[0]
         document = subject.item.value
         address = _changed_address(field, subject)
-        is_hidden = address == field.address and field.text.endswith(":")  # it may be a secret
-        if address != field.address:
+        is_hidden = address == field.path_segments and field.text.endswith(
+            ":"
+        )  # it may be a secret
+        if address != field.path_segments:
             path = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in address)
-            field = replace(field, path=path[1:], address=address)  # without the leading dot
+            field = replace(field, path=path[1:], path_segments=address)  # without the leading dot
         elif _is_as_written(subject):
             return field
 
@@ -108,7 +110,7 @@ class FindingPlaces:
         text = f"{address[-1]}:{value_text}"
         template = "" if subject.item.source else subject.item.template
         return replace(
-            field, place=source, template=template, before="", text=text, after="", line=0
+            field, place=source, template=template, text_before="", text=text, text_after="", line=0
         )
 
     def _find_parent_key(self, place: FilePlace, address: Address) -> FilePlace:
@@ -116,7 +118,7 @@ class FindingPlaces:
 
         For the item of a list, that is the line with its dash.
         """
-        text_above = self._origins.file_text(place.file, _NO_EDITS)[: place.start]
+        text_above = self._origins.file_text(place.file, _NO_EDITS)[: place.start_offset]
         last = address[-1]
         key = r" *- \w+" if isinstance(last, int) else rf"[ -]*{re.escape(last)}"
         matches = list(re.finditer(rf"(?m)^{key}:", text_above))
@@ -133,9 +135,9 @@ class FindingPlaces:
 
         `value_text` is the value after one space, or empty to quote the key alone.
         """
-        key_start = place.before.rfind(place.key) if place.key else len(place.before)
-        before = place.before[:key_start]
-        key = place.before[key_start:]  # with its colon, and the value's opening quote if any
+        key_start = place.line_prefix.rfind(place.key) if place.key else len(place.line_prefix)
+        before = place.line_prefix[:key_start]
+        key = place.line_prefix[key_start:]  # with its colon, and the value's opening quote if any
         closing_quote = key[-1:] if key.endswith(("'", '"')) else ""
         # Anything but indentation and list dashes before the key is replaced by "...".
         if not re.fullmatch(rf"[ -]{{0,{_MAX_SHOWN}}}", before):
@@ -146,7 +148,13 @@ class FindingPlaces:
             self._origins.repository.display_path(place.file), place.line, key_start + 1
         )
         return replace(
-            field, place=source, template="", before=before, text=text, after="", line=place.line
+            field,
+            place=source,
+            template="",
+            text_before=before,
+            text=text,
+            text_after="",
+            line=place.line,
         )
 
     def _locate_fix(self, fix: Fix, cluster: ClusterBuilds, cluster_count: int) -> Fix:
@@ -217,7 +225,7 @@ def _changed_address(field: ManifestField, subject: RenderedObject) -> Address:
     """
     document = subject.item.value
     previous = subject.in_base
-    address = field.address
+    address = field.path_segments
     if previous is None:
         return address
     for scope in (address, _enclosing_group(address)):
@@ -282,13 +290,13 @@ def wish_of_first_fix(
     field = finding.field
     # A manual fix has no patch, but the finding may say which keys to set or remove.
     if (
-        finding.correction
+        finding.corrected_values
         and field
         and (subject := find_rendered_object(cluster, Name(*field.object)))
     ):
-        parent = "".join(f"/{escape_key(str(step))}" for step in field.address[:-1])
+        parent = "".join(f"/{escape_key(str(step))}" for step in field.path_segments[:-1])
         operations: list[Operation] = []
-        for key, value in finding.correction:
+        for key, value in finding.corrected_values:
             if value is None:
                 operations.append({"op": "remove", "path": f"{parent}/{key}"})
             else:
@@ -296,7 +304,7 @@ def wish_of_first_fix(
         companions = frozenset(
             (other.object.kind, other.object.name)
             for other in findings
-            if other.correction == finding.correction
+            if other.corrected_values == finding.corrected_values
         )
         return WantedChanges([(subject, operations)], companions=companions)
     is_only_patches = fix.steps and all(object_patched_by(step, cluster) for step in fix.steps)
@@ -316,7 +324,7 @@ def object_patched_by(step: Step, cluster: ClusterBuilds) -> RenderedObject | No
 def _patch_of(step: Step) -> Sequence[Operation]:
     """Return the JSON patch that a step applies to its target; empty if a patch would not do."""
     # A step that scales may have only a command. An autoscaler would overwrite the replicas.
-    replicas: Any = step.edit.scales_to if step.edit and not step.scaled_by else None
+    replicas: Any = step.edit.new_replica_count if step.edit and not step.scaled_by else None
     if not step.patch and replicas is not None:
         return ({"op": "replace", "path": "/spec/replicas", "value": replicas},)
     # If an operator writes the target, the change belongs in its custom resource.

@@ -80,7 +80,7 @@ def _findings_to_fix(
         (cluster, finding)
         for cluster, result in zip(rendered.clusters, results, strict=True)
         for finding in result.findings
-        if finding.severity is not Severity.NOTE and not finding.about_input
+        if finding.severity is not Severity.NOTE and not finding.is_about_unchecked_input
     ]
     rules_and_places = [(finding.rule, finding.place) for _, finding in findings]
     return [
@@ -178,7 +178,7 @@ def _serious_findings(rendered: RenderedRepository, results: Sequence[CheckResul
         (cluster.name, finding.key): finding
         for cluster, result in zip(rendered.clusters, results, strict=True)
         for finding in result.findings
-        if finding.severity is not Severity.NOTE or finding.about_input
+        if finding.severity is not Severity.NOTE or finding.is_about_unchecked_input
     }
 
 

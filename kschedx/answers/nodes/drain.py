@@ -59,7 +59,7 @@ class DrainPlan(Record):
     replacement: NodeReplacement | None = None
     """The strategy for replacing the nodes; None if they are only drained."""
     timing: Timing = field(default_factory=Timing)
-    fixes: bool = True
+    with_fixes: bool = True
     """Whether to search for fixes."""
     selector: Selector | None = None
     """The selector of one drain for all its nodes; None if they were named."""
@@ -97,7 +97,7 @@ def simulate_drain(
     result = assess_with_pod_metrics(assess_in, snapshot, setup)
     reporter = DrainReporter(result, setup, plan)
     report = reporter.report()
-    if not plan.fixes:
+    if not plan.with_fixes:
         return report
     plan.on_settled(report, Settled.ROWS)
     return reporter.report(search_change_fixes(result, wants_all=True))
@@ -119,7 +119,7 @@ class DrainReporter(Record, dict=True):
         result = self.result
         analysis = self._analysis
         summary = result.drain_summary
-        simulated = analysis.worst
+        simulated = analysis.worst_run
         blockers = analysis.blockers  # None unless the drain is stuck
         replacement = self.plan.replacement
         # For a stuck drain without a fix, the report suggests flags, or else says where to look.
@@ -128,7 +128,9 @@ class DrainReporter(Record, dict=True):
         if fixes and blockers:
             hint = _suggest_missing_flags(blockers, fixes)
             if not hint:
-                check = fixes.with_check_if_empty(stuck_drain_check(blockers.with_options)).check
+                check = fixes.with_check_if_empty(
+                    stuck_drain_check(blockers.run_with_options)
+                ).check
         return DrainReport(
             assessment=result.assessment,
             prediction=analysis.prediction,
@@ -145,17 +147,17 @@ class DrainReporter(Record, dict=True):
             pools=analysis.pools,
             upgrade=_describe_replacement(replacement) if replacement is not None else "",
             outcome=analysis.outcome,
-            worst=analysis.run,
+            worst=analysis.run_report,
             best=self._best_run,
-            search=result.search,
+            search=result.order_search,
             assumptions=self._assumptions,
             blocking_budgets=tuple(sorted(blockers.pod_by_budget if blockers else ())),
             operators=simulated.operators.names,
             fixes=fixes.items if fixes else (),
             rejected_fixes=fixes.rejected if fixes and not hint else (),
             avoid=fixes.avoid if fixes and blockers else (),
-            searched=check is not None,
-            check=check or (),
+            searched_for_fixes=check is not None,
+            check_rows=check or (),
         )
 
     @property
@@ -165,7 +167,7 @@ class DrainReporter(Record, dict=True):
 
     @cached_property
     def _rows(self) -> tuple[Row, ...]:
-        snapshot = self._analysis.worst.maintenance.snapshot
+        snapshot = self._analysis.worst_run.maintenance.snapshot
         return card_rows_with_grace_periods(self.result, *self.setup.doubt_rows(snapshot))
 
     @cached_property
@@ -174,12 +176,12 @@ class DrainReporter(Record, dict=True):
 
     @cached_property
     def _best_run(self) -> DrainRun | None:
-        best = self._analysis.compared_runs.best
+        best = self._analysis.compared_runs.best_run
         return None if best is None else describe_drain(best)
 
     @cached_property
     def _assumptions(self) -> tuple[str, ...]:
-        return tuple(_describe_assumptions(self.plan, self._analysis.worst))
+        return tuple(_describe_assumptions(self.plan, self._analysis.worst_run))
 
 
 def _has_begun(simulated: SimulatedMaintenance) -> bool:
@@ -189,7 +191,7 @@ def _has_begun(simulated: SimulatedMaintenance) -> bool:
     none, all nodes must be cordoned.
     """
     nodes = simulated.maintenance.nodes
-    decisive_nodes = [name for name in nodes if name == simulated.stopped_at] or nodes
+    decisive_nodes = [name for name in nodes if name == simulated.stuck_node_name] or nodes
     return not not_cordoned(decisive_nodes, simulated.maintenance.cluster)
 
 
@@ -199,9 +201,13 @@ def _suggest_missing_flags(blockers: Blockers, fixes: ChangeFixes) -> str:
     kubectl refuses some pods unless it gets a flag such as --force. The result is empty if no flag
     is missing, if there is a fix, or if the flags alone would do.
     """
-    blocked_pods = blockers.stuck.blocked
+    blocked_pods = blockers.stuck_run.blocked_pods
     missing_flags = sorted(
-        {NEEDED_OPTION[blocked.why] for blocked in blocked_pods if blocked.why in NEEDED_OPTION}
+        {
+            NEEDED_OPTION[blocked.block_reason]
+            for blocked in blocked_pods
+            if blocked.block_reason in NEEDED_OPTION
+        }
     )
     # The flags alone do if one of the fixes that work but are harmful has only one edit.
     flags_suffice = any(len(fix.edits) == 1 for fix in fixes.avoid)
@@ -244,7 +250,7 @@ def _plain_words(selector: Selector) -> list[str]:
 def _describe_replacement(replacement: NodeReplacement) -> str:
     """Describe a node replacement strategy, such as "1 new node first, 1 at a time"."""
     phrases = [f"{format_count(replacement.surge, 'new node')} first"] if replacement.surge else []
-    phrases.append(f"{replacement.at_once} at a time")
+    phrases.append(f"{replacement.parallel_drain_count} at a time")
     if replacement.cordon_first:
         phrases.append("all old nodes cordoned at once")
     return ", ".join(phrases)
@@ -258,11 +264,13 @@ def _describe_assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> I
             f"a node is away for {format_duration(NODE_DOWNTIME_SECONDS)} "
             "while it is upgraded or replaced"
         )
-        if plan.replacement.surge and not plan.replacement.any_zone:
+        if plan.replacement.surge and not plan.replacement.surges_in_any_zone:
             yield "each new node comes in the zone of the node that it replaces"
         if plan.options.timeout_seconds:
             consequence = (
-                "it is removed by force" if plan.replacement.by_force else "the upgrade ends"
+                "it is removed by force"
+                if plan.replacement.replaces_by_force
+                else "the upgrade ends"
             )
             yield (
                 "if a node is not empty after "
@@ -279,7 +287,7 @@ def _describe_assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> I
     pods = created_pods(simulated)
     if any(addition.source is AdditionSource.POD for pod in pods for addition in additions_of(pod)):
         yield "new pods get what admission has added to the newest pod of their workload"
-    if not simulated.world.snapshot.read(ValidatingWebhookConfiguration):
+    if not simulated.world.snapshot.was_read(ValidatingWebhookConfiguration):
         yield "no eviction is refused by a webhook, since none was read"
     elif policy_engines := eviction_webhooks(simulated.world, general=True):
         yield f"no eviction is refused by {join_names(list(policy_engines))}"

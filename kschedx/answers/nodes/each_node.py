@@ -54,7 +54,7 @@ class CaseRunner(Record, dict=True):
     setup: Setup
     nodes: Sequence[str]
     """The names of the nodes that the cases cover."""
-    spread: ParallelMap = map_sequentially
+    parallel_map: ParallelMap = map_sequentially
     """The function that distributes the cases over processes in a large cluster."""
     on_progress: OnProgress = no_progress
     on_settled: OnSettled[NodeCaseList] = ignore_unfinished
@@ -82,7 +82,9 @@ class CaseRunner(Record, dict=True):
         )
         preview = build_report(workloads=workloads)
         self.on_settled(preview, Settled.ROWS)
-        return build_report(workloads=self._explain_worst(preview, cases, with_fixes=plan.fixes))
+        return build_report(
+            workloads=self._explain_worst(preview, cases, with_fixes=plan.with_fixes)
+        )
 
     def simulate_failures(self, each: str | None, plan: FailurePlan) -> NodeCaseList:
         """Simulate the failure of each node, or of each group of nodes with the same label value.
@@ -100,7 +102,7 @@ class CaseRunner(Record, dict=True):
         if is_by_node:
             cases += [Case(name, (name,), fail((name,), plan)) for name in sorted(self.nodes)]
         if label is not None:
-            plan = replace(plan, by_zone=is_zone_label(label))
+            plan = replace(plan, is_selected_by_zone=is_zone_label(label))
             for value, nodes in sorted(self._nodes_by_label_value(label).items()):
                 cases.append(Case(value, tuple(nodes), fail(nodes, plan), topology_word(label)))
         results = self._simulate_cases(cases, "failures")
@@ -112,7 +114,9 @@ class CaseRunner(Record, dict=True):
         )
         preview = build_report(workloads=workloads)
         self.on_settled(preview, Settled.ROWS)
-        return build_report(workloads=self._explain_worst(preview, cases, with_fixes=plan.fixes))
+        return build_report(
+            workloads=self._explain_worst(preview, cases, with_fixes=plan.with_fixes)
+        )
 
     @cached_property
     def _control_plane(self) -> ControlPlane:
@@ -166,7 +170,7 @@ class CaseRunner(Record, dict=True):
             return work(case)
 
         is_parallel = len(self.nodes) >= _MIN_NODES_FOR_PARALLEL and bool(cases)
-        map_cases = self.spread if is_parallel else map_sequentially
+        map_cases = self.parallel_map if is_parallel else map_sequentially
         results = map_cases(work_on, cases, self.on_progress)
         self.on_progress(progress_label, len(cases), len(cases))
         return results
@@ -182,7 +186,7 @@ class CaseRunner(Record, dict=True):
             scheduler=self.setup.scheduler.name,
             version_assumed=self.setup.version_assumed,
             outcome=cases[0].outcome,
-            assessment=Assessment.across([case.assessment for case in cases]),
+            assessment=Assessment.combine([case.assessment for case in cases]),
             rows=(*doubt_rows(results), *self.setup.doubt_rows(self.snapshot)),
             outlook=closing_sentences(results, noun),
             effects=worst_per_workload(effect for case in cases for effect in case.effects),

@@ -51,9 +51,9 @@ class FailurePlan(Record):
     out_of_service: bool = False
     """Whether the failed nodes get the taint `node.kubernetes.io/out-of-service`."""
     timing: Timing = Timing()
-    fixes: bool = True
+    with_fixes: bool = True
     """Whether to search for fixes."""
-    by_zone: bool = False
+    is_selected_by_zone: bool = False
     """Whether the user chose the nodes by zone. Even a single node then stands for its zone."""
     on_settled: OnSettled[FailureReport] = ignore_unfinished
     """A callback that gets the report before the search for fixes, to show it early."""
@@ -72,7 +72,7 @@ def simulate_failure(
         return assess(failure_of_nodes(control_plane_of(setup, cluster), cluster, nodes, plan))
 
     result = assess_with_pod_metrics(assess_in, snapshot, setup)
-    run = result.worst
+    run = result.worst_run
     effects = result.effects
     assessment = result.assessment
     assert isinstance(run, SimulatedFailure)
@@ -96,13 +96,13 @@ def simulate_failure(
         outlook=" ".join(filter(None, (*_outlook_sentences(run, action), answer_outlook(result)))),
         effects=effects,
         assumptions=(describe_timing(plan.timing), *_ASSUMPTIONS),
-        search=result.search,
+        search=result.order_search,
         nodes=nodes,
         out_of_service=plan.out_of_service,
         down=tuple(down.workload for down in run.down_workloads),
         broken_budgets=tuple(sorted(set(run.below_budget.values()))),
     )
-    if not plan.fixes:
+    if not plan.with_fixes:
         return build_report()
     plan.on_settled(build_report(), Settled.ROWS)
     fixes = search_change_fixes(result, wants_all=plan.all_fixes)
@@ -114,7 +114,7 @@ def failure_of_nodes(
 ) -> Failure:
     """Return the scenario in which these nodes fail."""
     # If a whole zone fails, so do the nodes that a fix or an autoscaler would add to it.
-    may_lose_zones = plan.by_zone or len(nodes) > 1
+    may_lose_zones = plan.is_selected_by_zone or len(nodes) > 1
     zones = _whole_zones(snapshot, nodes) if may_lose_zones else frozenset()
     return Failure(
         plane, snapshot, FailNodes(tuple(nodes), plan.out_of_service, zones), plan.timing
@@ -139,11 +139,9 @@ def _whole_zones(snapshot: Snapshot, nodes: Sequence[str]) -> frozenset[str]:
 def _describe_loss(snapshot: Snapshot, action: FailNodes) -> str:
     """Return words such as "the loss of zone a" or "the loss of 3 nodes"."""
     nodes = snapshot.all(Node)
-    if all(nodes[name].labels.get(ZONE) in action.zones for name in action.names):
+    if all(nodes[name].labels.get(ZONE) in action.zones for name in action.node_names):
         return f"the loss of {noun_and_names('zone', sorted(action.zones))}"
-    return (
-        f"the loss of {inflect(len(action.names), action.names[0], f'{len(action.names)} nodes')}"
-    )
+    return f"the loss of {inflect(len(action.node_names), action.node_names[0], f'{len(action.node_names)} nodes')}"
 
 
 def _note_rows(run: SimulatedFailure, *, has_order_warning: bool) -> Iterator[Row]:
@@ -171,11 +169,11 @@ def _note_rows(run: SimulatedFailure, *, has_order_warning: bool) -> Iterator[Ro
 
 def _outlook_sentences(run: SimulatedFailure, action: FailNodes) -> Iterator[str]:
     """Yield sentences on how many pods are lost, and on when the last replacement is Ready."""
-    events = run.result.own_events
+    events = run.result.events_caused_by_change
     lost = sum(event.code == "node-failed" and event.pod.active for event in events)
-    nodes = inflect(len(action.names), "that node", f"those {len(action.names)} nodes")
+    nodes = inflect(len(action.node_names), "that node", f"those {len(action.node_names)} nodes")
     yield f"{format_count(lost, 'pod')} {inflect(lost, 'is', 'are')} on {nodes}."
-    if seconds := max((event.at for event in events if event.code == "ready"), default=0):
+    if seconds := max((event.at_seconds for event in events if event.code == "ready"), default=0):
         assumed = run.world.timing.start_time_caveat
         yield f"The last new pod is Ready after about {format_roughly(seconds)} {assumed}."
 

@@ -42,7 +42,7 @@ def worst_by_workload(results: Sequence[SimulatedCase]) -> tuple[FragileWorkload
 
     def display_key(entry: FragileWorkload) -> tuple[object, ...]:
         down_seconds = entry.risk.effect.down_seconds if entry.risk.effect else 0
-        return entry.fragility.rank, entry.domain, entry.risk.order, -down_seconds
+        return entry.fragility.rank, entry.domain, entry.risk.sort_key, -down_seconds
 
     worst_entries: dict[object, FragileWorkload] = {}
     worst_cases: dict[object, dict[str, None]] = {}  # each inner dict is an ordered set of names
@@ -110,7 +110,7 @@ def leading_verdict(
     Return None if no workload blocks a drain or is harmed. The missing flags then lead the answer.
     """
     if _blocks_or_harms(workloads):
-        return Assessment.across([result.assessment for result in results]).verdict
+        return Assessment.combine([result.assessment for result in results]).verdict
     return None
 
 
@@ -158,7 +158,7 @@ def doubt_rows(results: Sequence[SimulatedCase]) -> Iterator[Row]:
     assumption_rows = dict.fromkeys(row for result in results for row in result.rows)
     for position, row in enumerate(assumption_rows):
         yield replace(row, is_detail=position >= _MAX_DOUBTS)
-    yield from Assessment.across([result.assessment for result in results]).check_rows()
+    yield from Assessment.combine([result.assessment for result in results]).check_rows()
 
 
 def closing_sentences(results: Sequence[SimulatedCase], noun: str) -> str:

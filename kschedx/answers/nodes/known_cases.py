@@ -63,9 +63,9 @@ class KnownCases:
         self._max_rivals = len(waiting) + max((len(node.pods) for node in nodes), default=0)
         """The most pods that may look for a node at once: the waiting ones, and one node's."""
         self._is_calm = not (
-            self._cluster.cordoned
+            self._cluster.cordoned_nodes
             or any(node.node.is_unready for node in nodes)
-            or any(plane.scheduler.reads_beyond_node(pod, self._cluster) for pod in waiting)
+            or any(plane.scheduler.depends_on_other_nodes(pod, self._cluster) for pod in waiting)
         )
         """Whether no node is cordoned or unready, and no waiting pod's rules span nodes."""
 
@@ -182,7 +182,7 @@ class KnownCases:
         pod = pods[0].pod
         pod_keys = {live.key for live in pods}
         keys_by_budget = (
-            self._state.covered_keys(key) for key in self._state.budgets.covering(pod)
+            self._state.pod_keys_of_budget(key) for key in self._state.budgets.covering(pod)
         )
 
         is_stable = (
@@ -204,7 +204,7 @@ class KnownCases:
             new_pod, cluster = self._cluster.with_replacement(pod)
             scheduler = self._plane.scheduler_for(pod)
             # A rule that spans nodes, such as a spread constraint, depends on where other pods go.
-            if scheduler.reads_beyond_node(new_pod, cluster):
+            if scheduler.depends_on_other_nodes(new_pod, cluster):
                 return False
             return bool(
                 find_node_with_alternatives(new_pod, cluster, scheduler, self._max_rivals + 1)

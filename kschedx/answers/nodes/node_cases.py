@@ -65,7 +65,8 @@ class Case(Record):
             # orders of events need not be sampled.
             has_all_budgets = scenario.snapshot is self.scenario.snapshot
             result = assess(
-                scenario, AssessmentOptions(max_explained_losses=1, samples=has_all_budgets)
+                scenario,
+                AssessmentOptions(max_explained_losses=1, samples_more_orders=has_all_budgets),
             )
             yield result
             next_stage = _without_first_blocker(result)
@@ -125,12 +126,12 @@ class Case(Record):
     def _fragile_workloads(self, stage: ChangeResult) -> Iterator[tuple[FragileWorkload, Risk]]:
         """Yield an entry for each workload that a stage puts at risk, with the stage's own risk."""
         # Once budgets were removed, the harm to workloads is not real, and only blockers count.
-        has_all_budgets = stage.worst.scenario.snapshot is self.scenario.snapshot
+        has_all_budgets = stage.worst_run.scenario.snapshot is self.scenario.snapshot
         risks = stage.assessment.risks if has_all_budgets else stage.risks_of(DRAIN)
         # If the control plane has stopped, the other risks only follow from that.
-        relevant_risks = risks[:1] if stage.worst.world.stopped_because else risks
+        relevant_risks = risks[:1] if stage.worst_run.world.stopped_because else risks
         for risk in relevant_risks:
-            fragility = fragility_of(risk, stage.worst.world)
+            fragility = fragility_of(risk, stage.worst_run.world)
             if has_all_budgets or fragility is Fragility.BLOCKS:
                 for named_risk in _split_by_refused_pod(risk, stage):
                     yield FragileWorkload(fragility, named_risk, (self.name,), self.domain), risk
@@ -187,11 +188,13 @@ def entry_key(entry: FragileWorkload) -> object:
 def _blocked_pods(result: ChangeResult) -> Sequence[UnevictedPod]:
     """Return the pods that a stuck drain cannot evict; empty if the case is no stuck drain."""
     blockers = result.drain.blockers if result.drain else None
-    return blockers.stuck.all_blocked if blockers else ()
+    return blockers.stuck_run.all_blocked_pods if blockers else ()
 
 
 def _routine_refusals(result: ChangeResult) -> set[BlockReason]:
-    return {blocked.why for blocked in _blocked_pods(result)}.intersection(_ROUTINE_REFUSALS)
+    return {blocked.block_reason for blocked in _blocked_pods(result)}.intersection(
+        _ROUTINE_REFUSALS
+    )
 
 
 def _split_by_refused_pod(risk: Risk, stage: ChangeResult) -> Iterator[Risk]:
@@ -201,7 +204,9 @@ def _split_by_refused_pod(risk: Risk, stage: ChangeResult) -> Iterator[Risk]:
         return
     for blocked in _blocked_pods(stage):
         name = ObjectName.of(blocked.pod.pod)
-        yield replace(risk, workload=name, cause=refusal_without_option(blocked.why) or risk.cause)
+        yield replace(
+            risk, workload=name, cause=refusal_without_option(blocked.block_reason) or risk.cause
+        )
 
 
 def _without_first_blocker(result: ChangeResult) -> Maintenance | None:
@@ -212,13 +217,13 @@ def _without_first_blocker(result: ChangeResult) -> Maintenance | None:
     blockers = result.drain.blockers if result.drain else None
     if blockers is None:
         return None
-    drain = blockers.stuck.maintenance
+    drain = blockers.stuck_run.maintenance
     refusals = _routine_refusals(result)
-    blocked_despite_flags = blockers.with_options.blocked
+    blocked_despite_flags = blockers.run_with_options.blocked_pods
     budgets = list(blocked_despite_flags[0].budgets) if blocked_despite_flags else []
     if budgets and not refusals:  # Routine flags are added first, in a stage of their own.
         unblocked = without_budgets(drain, budgets)
         return None if unblocked.snapshot is drain.snapshot else unblocked
-    reasons = refusals or {blocked.why for blocked in _blocked_pods(result)}
-    options = drain.options.accepting(reasons)
+    reasons = refusals or {blocked.block_reason for blocked in _blocked_pods(result)}
+    options = drain.options.with_flags_for(reasons)
     return None if options == drain.options else replace(drain, options=options)

@@ -71,7 +71,7 @@ def upgrade_plan(
             delete_emptydir_data=True,
             force=True,
             timeout_seconds=service.timeout_seconds,
-            until_empty=service.until_empty,
+            fails_on_new_pod=service.until_empty,
         )
     # Usually, each surge node allows one more node to be drained at once. EKS, which cordons all
     # old nodes first, adds its surge nodes only to make room.
@@ -84,18 +84,19 @@ def upgrade_plan(
             hint="raise one of them",
         )
     # AKS may put a surge node in any zone, unless there are enough of them for all zones.
-    any_zone = service is not None and service.any_zone
+    any_zone = service is not None and service.surges_in_any_zone
     covers_all_zones = surge_count >= len(zones)
     replacement = NodeReplacement(
         surge=min(surge_count, len(nodes)),
-        at_once=at_once,
+        parallel_drain_count=at_once,
         cordon_first=cordon_first,
-        comes_back=comes_back,
-        by_force=service is not None and service.by_force,
-        allocatable=settings.allocatable,
-        by_zone=service is not None and (service.surge is None or (any_zone and covers_all_zones)),
-        any_order=service is not None and service.any_order,
-        any_zone=any_zone and not covers_all_zones,
+        node_return=comes_back,
+        replaces_by_force=service is not None and service.replaces_by_force,
+        allocatable_changes=settings.allocatable,
+        surges_evenly_by_zone=service is not None
+        and (service.surge is None or (any_zone and covers_all_zones)),
+        has_random_order=service is not None and service.has_random_order,
+        surges_in_any_zone=any_zone and not covers_all_zones,
     )
     return replace(plan, options=options, replacement=replacement)
 

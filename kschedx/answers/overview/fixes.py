@@ -5,7 +5,7 @@ full answer of `why` for one of its pods or workloads, which is costly. So only 
 get a fix, and only the best one. If there is just one cause, the full answer is shown.
 
 A row's `owners` are its workloads, and its `explanations` are about their Pending pods.
-`first_faulty` is set if the row is about a workload itself, such as one whose pods are refused.
+`first_faulty_workload` is set if the row is about a workload itself, such as one whose pods are refused.
 """
 
 from collections.abc import Callable, Sequence
@@ -43,7 +43,7 @@ def overview_report_with_fixes(
 ) -> WhyReport:
     """Return the report with fixes in its overview, or with the full answer for an only cause."""
     notes = all_notes(parts, replays)
-    effects = replays.setup.effects
+    effects = replays.setup.what_if_effects
     first, *others = overview
     names_namespace = isinstance(parts.target, AllPods) and parts.target.is_named_as_target
     is_only_cause = not (others or names_namespace) and _has_answer(first, replays)
@@ -60,7 +60,7 @@ def _has_problem(parts: WhyParts, replays: AllReplays) -> bool:
         bool(parts.explanations)
         or parts.has_faulty_workload
         or any(admission.finding for admission in parts.kueue.admissions)
-        or bool(harmed_effects(replays.setup.effects))
+        or bool(harmed_effects(replays.setup.what_if_effects))
     )
 
 
@@ -100,7 +100,7 @@ def _with_fix(row: OverviewRow, full_answer: WhyReport, replays: AllReplays) -> 
     # A workload whose pods cannot be created may also have Pending pods. Their fixes come first in
     # the full answer, but belong to another row.
     creation_fixes = (
-        full_answer.creation_fixes if row.first_faulty and not row.explanations else None
+        full_answer.creation_fixes if row.first_faulty_workload and not row.explanations else None
     )
     if creation_fixes and creation_fixes.items:
         fixes: Sequence[Fix] = creation_fixes.items
@@ -115,7 +115,10 @@ def _with_fix(row: OverviewRow, full_answer: WhyReport, replays: AllReplays) -> 
     pods = pods_of_row(row, replays.snapshot)
     if not pods:
         return row
-    return replace(row, fix_for_all=for_all_workloads(helpful, pods, replays.of(pods[0]).outcomes))
+    return replace(
+        row,
+        fix_for_all=for_all_workloads(helpful, pods, replays.for_pod(pods[0]).outcome_simulator),
+    )
 
 
 def _needs_its_row(row: OverviewRow) -> bool:
@@ -125,7 +128,7 @@ def _needs_its_row(row: OverviewRow) -> bool:
     """
     if row.incident is not None and row.incident.kind.is_outage:
         return True
-    shortages = filter(None, (explanation.lacking_room for explanation in row.explanations))
+    shortages = filter(None, (explanation.room_shortage for explanation in row.explanations))
     fit_only_alone = row.placed_count is not None
     affect_others = fit_only_alone or any(shortage.preempts for shortage in shortages)
     return affect_others and len(row.owners) > 1
@@ -134,7 +137,7 @@ def _needs_its_row(row: OverviewRow) -> bool:
 def _has_answer(row: OverviewRow, replays: AllReplays) -> bool:
     """Return whether `answer_for` works for the row. A Volcano pod has another kind of report."""
     pod = replays.snapshot.get(Pod, row.target)
-    return pod is None or not replays.of(pod).is_batch
+    return pod is None or not replays.for_pod(pod).is_batch
 
 
 def _report_with_full_answer(
@@ -158,7 +161,7 @@ def _report_with_full_answer(
     if len(row.owners) > 1:
         text = _describe_other_workloads(parts, row, len(pods) - len(workload_pods))
         notes_of_answer = (Row(Label.NOTE, text), *notes)
-    effects = replays.setup.effects
+    effects = replays.setup.what_if_effects
     for target in targets:
         try:
             full_answer = answer_for(target, notes_of_answer)

@@ -98,7 +98,7 @@ def _common_reason(rows: Sequence[OverviewRow], incident: Incident) -> str:
 
 def _diagnoses(row: OverviewRow) -> list[ReportedDiagnosis]:
     """Return the diagnoses of a row's Pending pods, and that of its workload if it has one."""
-    of_workload = [row.first_faulty.diagnosis] if row.first_faulty else []
+    of_workload = [row.first_faulty_workload.diagnosis] if row.first_faulty_workload else []
     return [explanation.diagnosis for explanation in row.explanations] + of_workload
 
 
@@ -223,7 +223,7 @@ class _IncidentFinder:
         explanation = next(iter(row.explanations), None)
         if explanation is None or row.code not in _NO_ROOM_CODES or len(row.pools) != 1:
             return None
-        lack = explanation.lacking_room
+        lack = explanation.room_shortage
         pool = next(iter(explanation.pools), None)
         # Preemption, a new node or the end of a cordon would make room without a larger pool.
         if lack is None or lack.preempts or lack.gets_new_node or lack.has_cordon:
@@ -280,8 +280,8 @@ def _find_broken_component(row: OverviewRow) -> _IncidentKey | None:
     if not diagnoses:
         return None
     # A lead is a fact behind the diagnosis. Leads form a chain, whose deepest is the root cause.
-    lead = next((lead for lead in diagnoses[0].leads if lead.in_headline), None)
-    if lead is None or lead.deepest.code != "actor-broken":
+    lead = next((lead for lead in diagnoses[0].leads if lead.is_in_headline), None)
+    if lead is None or lead.deepest_actor_lead.code != "actor-broken":
         return None
-    name = lead.deepest.subject
+    name = lead.deepest_actor_lead.subject
     return _IncidentKey(Incident(IncidentKind.COMPONENT, name, f"{name} is not healthy"))

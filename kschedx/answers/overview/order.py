@@ -76,8 +76,8 @@ def _unranked_rows(parts: WhyParts) -> tuple[OverviewRow, ...]:
     target = parts.target
     admissions = parts.kueue.admissions
     if isinstance(target, AllPods):
-        faulty = *target.lacking, *target.stuck
-        unreplaced = [group for group in target.rejected if not group.leftover]
+        faulty = *target.workloads_lacking_pods, *target.stuck_workloads
+        unreplaced = [group for group in target.rejected_pods if not group.leftover]
         return overview_rows(parts.shown_explanations, faulty, unreplaced, admissions)
     # Once Kueue has reserved quota for the workload, it is not listed as a cause.
     waiting = (admission for admission in admissions if not admission.has_quota)
@@ -89,17 +89,17 @@ def _size(row: OverviewRow) -> int:
 
     It is 0 if the row is old, ends by itself, or only follows from another row.
     """
-    # A situation is a `finding` if it counts as a problem, unlike a pod that is just starting.
+    # A situation is a `is_problem` if it counts as a problem, unlike a pod that is just starting.
     problems = (
         explanation
         for explanation in row.explanations
-        if explanation.situation.finding or explanation.stuck
+        if explanation.situation.is_problem or explanation.is_stuck_on_node
     )
     ends_by_itself = row.explanations and all(problem.solves_itself for problem in problems)
     if row.is_old or ends_by_itself or _waits_for_other_pods(row):
         return 0
     size = max(row.pod_count, 1) * (_CRITICAL_WEIGHT if row.is_critical else 1)
-    return max(size, _MIN_SIZE_OF_OUTAGE) if row.down or row.incident else size
+    return max(size, _MIN_SIZE_OF_OUTAGE) if row.down_workloads or row.incident else size
 
 
 def _waits_for_other_pods(row: OverviewRow) -> bool:
@@ -143,12 +143,12 @@ class _Ranking:
         pods, and the age of the youngest pod.
         """
         # Such a row is about a workload itself, for example one whose pods cannot be created.
-        if (workload := row.first_faulty) is not None:
+        if (workload := row.first_faulty_workload) is not None:
             is_down = not self._has_ready_pod(workload.namespace, workload.kind, workload.name)
             signs = -1 if is_down and _is_service(workload.kind) else 0
             identity = ObjectIdentity(workload.kind, workload.namespace, workload.name)
             is_old = self._age_of_fault(identity) >= _OLD_SECONDS and len(row.owners) <= 1
-            row = replace(row, is_old=is_old, down=self._down_services(row.owners))
+            row = replace(row, is_old=is_old, down_workloads=self._down_services(row.owners))
             return (_Urgency(is_old, signs), False, -max(row.pod_count, 1), 0), row
 
         pods = sorted(pods_of_row(row, self._snapshot), key=self._urgency)
@@ -167,8 +167,10 @@ class _Ranking:
             owners=tuple(ages_by_owner),
             target=pods[0].key,
             waited_seconds=max(all_ages, default=None),
-            shortest_wait=min((max(ages) for ages in ages_by_owner.values() if ages), default=None),
-            down=() if lacks_status else self._down_services(ages_by_owner),
+            shortest_wait_seconds=min(
+                (max(ages) for ages in ages_by_owner.values() if ages), default=None
+            ),
+            down_workloads=() if lacks_status else self._down_services(ages_by_owner),
         )
         is_effect = _waits_for_other_pods(row)
         urgency = self._urgency(pods[0])
@@ -181,13 +183,13 @@ class _Ranking:
     def _down_services(self, owners: Iterable[ObjectName]) -> tuple[ObjectName, ...]:
         """Return the services among `owners` that are known to have no Ready pod."""
         # Partial input, such as pasted text, may simply lack the Ready pods.
-        if self._snapshot.unknown:
+        if self._snapshot.unknown_fields:
             return ()
         down = []
         for owner in owners:
             if owner.kind == BARE_POD or not _is_service(owner.kind):
                 continue
-            were_pods_read = self._snapshot.read(Pod, owner.namespace)
+            were_pods_read = self._snapshot.was_read(Pod, owner.namespace)
             if were_pods_read and not self._has_ready_pod(owner.namespace, owner.kind, owner.name):
                 down.append(owner)
         return tuple(down)

@@ -85,15 +85,15 @@ def _with_remedy(row: OverviewRow, replays: AllReplays) -> OverviewRow:
         return row
     explanation = row.explanations[0]
     pods = pods_of_row(row, replays.snapshot)
-    if not explanation.was_replayed and replays.snapshot.unknown:
+    if not explanation.was_replayed and replays.snapshot.unknown_fields:
         # Partial input, such as pasted text, allows no simulation. Only manual advice is possible.
-        investigation = investigate(replays.of(pods[0]).evidence(pods[0]))
+        investigation = investigate(replays.for_pod(pods[0]).evidence(pods[0]))
         manual_steps = Proposals(investigation).manual_steps
         fixes = advise(KnownFixes([step for step in manual_steps if not step.asks_for_more_input]))
         return replace(row, fix_for_all=next(iter(fixes.items), None))
     if all(each.recovers for each in row.explanations) and len(row.owners) == 1:
         return replace(row, forecast=Forecast(explanation.diagnosis.outlook, ()))
-    shortage = explanation.lacking_room
+    shortage = explanation.room_shortage
     scale_up = explanation.scale_up
     if shortage is None and row.placed_count is None:
         return row  # The pods do not lack room.
@@ -117,21 +117,21 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
     """
     explanation = row.explanations[0]
     # A lead with an outlook, such as a broken autoscaler, overrides what a simulation predicts.
-    is_stuck = any(lead.outlook for lead in explanation.diagnosis.leads if lead.in_headline)
+    is_stuck = any(lead.outlook for lead in explanation.diagnosis.leads if lead.is_in_headline)
     workload_outcome = None if is_stuck else explanation.waiting_outcome
     # The pods that wait now may all get nodes, and the rollout still stop later. Only the
     # simulation of the workload itself shows that, so it is preferred.
     stops_later = (
         workload_outcome
         and workload_outcome.placed == len(pods)
-        and not workload_outcome.best.reaches_goal
+        and not workload_outcome.best_case.reaches_goal
         and len(row.owners) <= 1
     )
     outcome = _simulate((), pods, replays) if workload_outcome and not stops_later else None
     if outcome is None or (outlook := simulated_outlook(outcome)) is None:
         if isinstance(explanation, ExplanationSummary):  # It has no rows.
             pod = replays.snapshot.all(Pod)[explanation.pod.key]
-            explanation = replays.of(pod).explain(pod)
+            explanation = replays.for_pod(pod).explain(pod)
         labels = Label.PREEMPTION, Label.THEN
         lines = tuple(line for line in explanation.diagnosis.rows if line.label in labels)
         return Forecast(explanation.diagnosis.outlook, lines)
@@ -142,9 +142,9 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
 
 def _fix_for_all(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> Fix | None:
     """Search for new nodes or moves of pods that make room for the row; None if none is found."""
-    replay = replays.of(pods[0])
+    replay = replays.for_pod(pods[0])
     # One search covers only the pods of one scheduler.
-    pods = [pod for pod in pods if replays.of(pod) is replay]
+    pods = [pod for pod in pods if replays.for_pod(pod) is replay]
     cluster = replay.cluster
     scheduler = replay.scheduler
     can_search = Ability.FILTER_NODE in scheduler.abilities and not replay.is_batch
@@ -152,11 +152,11 @@ def _fix_for_all(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> 
     if not can_search or is_one_computer(cluster):
         return None
     may_move_pods = not row.placed_count
-    search = SharedPodsSearch(pods, cluster, scheduler, replay.outcomes, may_move_pods)
+    search = SharedPodsSearch(pods, cluster, scheduler, replay.outcome_simulator, may_move_pods)
     return next(iter(advise(search).items), None)
 
 
 def _simulate(edits: Edits, pods: Sequence[Pod], replays: AllReplays) -> Outcome | None:
     """Simulate the pods together after the edits; None if their scheduler cannot be simulated."""
-    simulator = replays.of(pods[0]).outcomes
-    return simulator.of_group(edits, pods) if simulator else None
+    simulator = replays.for_pod(pods[0]).outcome_simulator
+    return simulator.outcome_of_group(edits, pods) if simulator else None

@@ -233,19 +233,19 @@ class Admissions:
             return KueueAnswer()
 
         (evidence, _), *same_cause = groups[0]
-        evidence = replace(evidence, nodes=self._node_check)
+        evidence = replace(evidence, node_check=self._node_check)
         diagnosis = diagnose_admission(evidence)
         first_group = [(evidence, diagnosis), *same_cause]
         reported = self._diagnosis_with_leads(first_group, pod)
         subject = ""
         if pod is not None or len(queued) > 1:
-            subject = pod.key if pod else f"a pod of {evidence.queued.owner}"
+            subject = pod.key if pod else f"a pod of {evidence.queued_job.owner}"
         if same_cause:
             count = len(same_cause)
             more_wait = inflect(count, "1 more pod waits", f"{count} more pods wait")
             reported = reported.with_rows(Row(Label.WHY, f"{more_wait} for the same reason"))
         fixes = None
-        if with_fixes and not evidence.pending and not isinstance(diagnosis, Admitted):
+        if with_fixes and not evidence.pending_pod_evidence and not isinstance(diagnosis, Admitted):
             from kschedx.advice.searches.admission import AdmissionSearch
 
             fixes = advise(AdmissionSearch(evidence, diagnosis, reported.leads))
@@ -254,7 +254,12 @@ class Admissions:
         others = (_explain_group(group, _reported_diagnosis(*group[0])) for group in groups[1:])
 
         # A job with `pending` evidence waits for a node, and no longer for Kueue.
-        waiting = [member.queued for group in groups for member, _ in group if not member.pending]
+        waiting = [
+            member.queued_job
+            for group in groups
+            for member, _ in group
+            if not member.pending_pod_evidence
+        ]
         return KueueAnswer((explanation, *others), _gated_pod_keys(waiting))
 
     def _diagnosis_with_leads(
@@ -268,10 +273,10 @@ class Admissions:
         evidence, diagnosis = group[0]
         reported = _reported_diagnosis(evidence, diagnosis)
         need = _need_for_controller(evidence, diagnosis)
-        jobs = [member.queued for member, _ in group]
+        jobs = [member.queued_job for member, _ in group]
         candidates: list[Object | None] = [pod]
         for job in jobs:
-            candidates += [job.item, job.workload]
+            candidates += [job.owner_object, job.workload]
         for job in jobs:
             candidates += [job_pod for job_pod in job.pods if job_pod.pending]
         objects = [item for item in candidates if item is not None]
@@ -280,7 +285,9 @@ class Admissions:
         if not objects or (is_overview and need is None):
             return reported
 
-        cluster = self._replays.of(Pod()).cluster  # An empty pod selects the default scheduler.
+        cluster = self._replays.for_pod(
+            Pod()
+        ).cluster  # An empty pod selects the default scheduler.
         leads = self._replays.leads_for_queued_job(objects, need, cluster)
         # A lead that says what happens if nobody acts overrides what the diagnosis says about it.
         decisive = next((lead for lead in leads if lead.outlook), None)
@@ -306,10 +313,10 @@ class Admissions:
                 if member.pending and not member.spec.node_name and not member.terminating
             )
             if unscheduled := next(unscheduled_pods, None):
-                evidence = self._replays.of(unscheduled).evidence(unscheduled)
-                if not evidence.attempt.winners and evidence.replayed:
+                evidence = self._replays.for_pod(unscheduled).evidence(unscheduled)
+                if not evidence.attempt.best_nodes and evidence.was_replayed:
                     pod_evidence = evidence
-        return AdmissionEvidence(queued, self.kueue, pending=pod_evidence)
+        return AdmissionEvidence(queued, self.kueue, pending_pod_evidence=pod_evidence)
 
     @cached_property
     def _node_check(self) -> NodeCheck:
@@ -317,9 +324,11 @@ class Admissions:
         setup = self._replays.setup
         snapshot = self._replays.snapshot
         make_autoscaler = autoscaler_of(snapshot, setup.scheduler, setup.autoscaler)
-        scale_up = (lambda view: make_autoscaler(view).answer) if make_autoscaler else None
-        cluster = self._replays.of(Pod()).cluster
-        return NodeCheck(cluster, setup.scheduler_for, setup.server, scale_up)
+        scale_up = (
+            (lambda view: make_autoscaler(view).predict_scale_up) if make_autoscaler else None
+        )
+        cluster = self._replays.for_pod(Pod()).cluster
+        return NodeCheck(cluster, setup.scheduler_for, setup.server_release, scale_up)
 
 
 _Diagnosed = tuple[AdmissionEvidence, AdmissionDiagnosis]
@@ -339,7 +348,9 @@ def _view_with_planned_workloads(snapshot: Snapshot) -> KueueView:
     """Return Kueue's view, in which each Job from a manifest has the Workload that it would get."""
     index = QueuedJobIndex(snapshot)
     has_queues = any(snapshot.all(kind.type) for kind in KUEUE)
-    jobs_without_pods = [queued.item for queued in index.without_workload if not queued.pods]
+    jobs_without_pods = [
+        queued.owner_object for queued in index.without_workload if not queued.pods
+    ]
     # An object without a UID was never created in a cluster, so it comes from a manifest.
     planned = [
         planned_workload(job.kind, job.metadata, [pod_set_of(job)], snapshot)
@@ -356,22 +367,24 @@ def _need_for_controller(evidence: AdmissionEvidence, diagnosis: AdmissionDiagno
     job as it is here, because of a manifest or a what-if change.
     """
     is_ignored_by_kueue = isinstance(diagnosis, NoWorkload) and not diagnosis.remedy
-    metadata = evidence.workload.metadata if evidence.queued.workload else evidence.queued.metadata
+    metadata = (
+        evidence.workload.metadata if evidence.queued_job.workload else evidence.queued_job.metadata
+    )
     is_real = metadata.uid and not evidence.snapshot.has_what_if_changes
     if not (is_real and (diagnosis.awaits_kueue or is_ignored_by_kueue)):
         return None
     # The wait counts from the last change in the ClusterQueue, which may be what freed the quota.
     verdicts = evidence.kueue.replay.workloads.values()
-    times = [metadata.creation_timestamp, evidence.queue.metadata.creation_timestamp]
+    times = [metadata.creation_timestamp, evidence.cluster_queue.metadata.creation_timestamp]
     for verdict in verdicts:
-        if verdict.cluster_queue == evidence.queue.name:
+        if verdict.cluster_queue == evidence.cluster_queue.name:
             conditions = verdict.workload.status.conditions
             times += [condition.last_transition_time for condition in conditions]
     last_change = max(filter(None, times), default=None)
     offset = calendar_at_latest_time(evidence.snapshot).seconds_from_start(
         last_change
     )  # negative for a time in the past
-    return Need(NeedKind.ADMISSION, "Kueue", waited=None if offset is None else -offset)
+    return Need(NeedKind.ADMISSION, "Kueue", waited_seconds=None if offset is None else -offset)
 
 
 def _gated_pod_keys(waiting: Iterable[QueuedJob]) -> frozenset[str]:
@@ -384,7 +397,7 @@ def _group_by_cause(evidences: Iterable[AdmissionEvidence]) -> list[list[_Diagno
     The causes that last until somebody acts come first. After that, larger groups come first.
     """
     groups: dict[Hashable, list[_Diagnosed]] = {}
-    for evidence in sorted(evidences, key=lambda job: job.verdict.place or 0):
+    for evidence in sorted(evidences, key=lambda job: job.verdict.queue_position or 0):
         diagnosis = diagnose_admission(evidence)
         groups.setdefault(_cause_key(diagnosis, evidence), []).append((evidence, diagnosis))
     return sorted(
@@ -401,7 +414,7 @@ def _cause_key(diagnosis: AdmissionDiagnosis, evidence: AdmissionEvidence) -> Ha
         *(getattr(diagnosis, name) for name in names),
         verdict.cluster_queue if diagnosis.code in _CODES_THAT_NAME_QUEUE else "",
         evidence.namespace if diagnosis.code == "local-queue-missing" else "",
-        verdict.eviction and verdict.eviction.by,
+        verdict.eviction and verdict.eviction.preemptor_key,
     )
 
 
@@ -412,7 +425,7 @@ def _lead_that_is_the_reason(leads: Iterable[Lead]) -> Lead | None:
 
 
 def _has_quota(evidence: AdmissionEvidence) -> bool:
-    return evidence.verdict.had_quota and not evidence.waits
+    return evidence.verdict.had_quota and not evidence.waits_for_quota
 
 
 def _checks_nodes(evidence: AdmissionEvidence) -> bool:
@@ -428,14 +441,16 @@ def _reported_diagnosis(
 ) -> ReportedDiagnosis:
     """Return the diagnosis of one job: its lines of text, and its facts for the JSON output."""
     checks_nodes = _checks_nodes(evidence)
-    fit = evidence.fit if checks_nodes else None
+    fit = evidence.node_fit if checks_nodes else None
     rows = [*diagnosis.rows(evidence)]
     outlook = diagnosis.outlook(evidence)
     # The rows do not repeat what the reason in the headline says.
     is_fit_in_reason = isinstance(diagnosis, AdmissibleNow) and fit and fit.is_blocked
     if checks_nodes and not is_fit_in_reason:
         rows += node_fit_rows(evidence)
-    gap_in_reason = evidence.decisive_gap if isinstance(diagnosis, AdmissionNotChecked) else None
+    gap_in_reason = (
+        evidence.decisive_unchecked_part if isinstance(diagnosis, AdmissionNotChecked) else None
+    )
     rows += (*unsure_rows(evidence, gap_in_reason), *recorded_reason_rows(evidence))
     return ReportedDiagnosis(
         diagnosis.code,
@@ -455,26 +470,30 @@ def _explain_group(
     fixes: Fixes | None = None,
 ) -> AdmissionExplanation:
     """Build the explanation of the group's first job, with the owners and pods of all its jobs."""
-    jobs = [member.queued for member, _ in group]
+    jobs = [member.queued_job for member, _ in group]
     evidence, diagnosis = group[0]
-    queued = evidence.queued
+    queued = evidence.queued_job
     verdict = evidence.verdict
     workload = evidence.workload
     holder_keys = (
-        evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
+        evidence.quota_holder_keys(evidence.shortfalls[0])
+        if isinstance(diagnosis, QuotaUsed)
+        else []
     )
     recorded = workload.status.condition("QuotaReserved")
     fits: bool | None = None  # whether the pods fit the nodes; None if that was not checked
-    if evidence.pending:
+    if evidence.pending_pod_evidence:
         fits = False
-    elif _checks_nodes(evidence) and evidence.fit is not None:
-        fits = evidence.fit.unplaced is None
+    elif _checks_nodes(evidence) and evidence.node_fit is not None:
+        fits = evidence.node_fit.unplaced_evidence is None
     is_blocked = (
         fits is False
         or not isinstance(diagnosis, AdmissibleNow | Admitted)
         or _lead_that_is_the_reason(reported.leads) is not None
     )
-    fixes_use_nodes = fixes and fixes.replays and evidence.nodes and evidence.nodes.cluster.nodes
+    fixes_use_nodes = (
+        fixes and fixes.replays and evidence.node_check and evidence.node_check.cluster.nodes
+    )
     replayed = queued.workload is not None and verdict.obstacle is not QueueObstacle.NOT_READ
     return AdmissionExplanation(
         workloads=tuple(dict.fromkeys(str(job.owner) for job in jobs)),
@@ -482,18 +501,18 @@ def _explain_group(
         pod_count=sum(job.pod_count for job in jobs),
         subject=subject,
         diagnosis=reported,
-        target=queued.target,
+        target=queued.why_argument,
         reason_continues_state=diagnosis.reason_continues_state,
         finding=is_blocked,
         workload=workload.key if queued.workload else "",
         local_queue=workload.spec.queue_name,
         cluster_queue=verdict.cluster_queue,
         has_quota=_has_quota(evidence),
-        place=verdict.place,
+        place=verdict.queue_position,
         holders=tuple(_describe_holder(evidence, key) for key in holder_keys[:_MAX_HOLDERS]),
         evicts=tuple(_describe_holder(evidence, victim.key) for victim in verdict.victims),
         fits_nodes=fits,
-        nodes_replayed=fits is not None or bool(fixes_use_nodes),
+        was_scheduler_replayed=fits is not None or bool(fixes_use_nodes),
         replayed_with=clauses.KUEUE_RELEASE if replayed else "",
         recorded_message=clauses.quote(recorded.message) if recorded and recorded.message else "",
         fixes=fixes if fixes and (fixes.items or is_blocked) else None,
@@ -505,4 +524,4 @@ def _describe_holder(evidence: AdmissionEvidence, key: str) -> QuotaHolder:
     holder = evidence.evidence_about(key)
     queue = holder.verdict.cluster_queue
     priority = holder.workload.spec.priority
-    return QuotaHolder(str(holder.queued.owner), key, queue, priority, holder.queued.owner)
+    return QuotaHolder(str(holder.queued_job.owner), key, queue, priority, holder.queued_job.owner)

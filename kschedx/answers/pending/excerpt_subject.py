@@ -141,7 +141,7 @@ def _lack_of_room(node: NodeView) -> str:
         if total and free < _NEARLY_FULL * total:
             if not free:
                 return f"has no {resource} free"
-            return f"has only {Unit.of(resource, free, [total]).amount(free)} free"
+            return f"has only {Unit.of(resource, free, [total]).format_with_noun(free)} free"
     return ""
 
 
@@ -182,7 +182,7 @@ def _pods_with_details(pods: list[Pod], snapshot: Snapshot) -> list[Pod]:
 
 
 def _has_warning(pod: Pod, snapshot: Snapshot) -> bool:
-    return any(event.warning for event in events_of(snapshot, pod))
+    return any(event.is_warning for event in events_of(snapshot, pod))
 
 
 def _target_if_single(items: Iterable[Object]) -> str | None:

@@ -57,7 +57,7 @@ def verdict_of(investigation: Investigation, workload_pod_count: int) -> PodVerd
     """Return the opening sentences of the answer about a pod, without any simulation."""
     evidence = investigation.evidence
     diagnosis = investigation.diagnosis
-    placement = evidence.placement if evidence.replayed else None
+    placement = evidence.placement if evidence.was_replayed else None
     return PodVerdict(
         pod=PodReference.of(evidence.pod),
         workload=top_workload(evidence.pod, evidence.snapshot),
@@ -65,7 +65,7 @@ def verdict_of(investigation: Investigation, workload_pod_count: int) -> PodVerd
         code=diagnosis.code,
         state=diagnosis.state(evidence),
         reason=investigation.reason,
-        down=_workload_if_down(investigation),
+        down_workload=_workload_if_down(investigation),
         lacks_status=diagnosis.lacks_status(evidence),
         is_stuck_on_node=placement is not None and placement.stuck,
         workload_pod_count=workload_pod_count,
@@ -79,7 +79,7 @@ def summarize(investigation: Investigation, outline: Outline) -> DescribedPod:
     remarks = all_remarks(evidence) if evidence.attempt.unknown_fields else ()
     basics = _with_basics(ExplanationSummary, investigation, outline)
     build = partial(basics, diagnosis=diagnosis, remarks=remarks)
-    agreement = evidence.agreement if _is_tried(evidence) else None
+    agreement = evidence.message_agreement if _is_tried(evidence) else None
     return DescribedPod(build, _alone(evidence, agreement), outline.scale_up)
 
 
@@ -121,22 +121,22 @@ def describe(
     # Only a pod that exists in an unchanged cluster is retried by the real scheduler.
     is_real_pod = evidence.pod.metadata.uid and not cluster.snapshot.has_what_if_changes
     is_retried = situation is Situation.FITS_NOW and is_real_pod and not is_hypothetical
-    alone = _alone(evidence, None if is_hypothetical else evidence.agreement)
+    alone = _alone(evidence, None if is_hypothetical else evidence.message_agreement)
     build = partial(
         build,
-        usable=attempt.winners or evidence.funnel.remaining_nodes,
+        usable=attempt.best_nodes or evidence.funnel.remaining_nodes,
         funnel=funnel_rows(evidence),
         closest=ClosestNode.of(*node_and_resource, evidence) if node_and_resource else None,
         retry=attempt.retry if is_retried else "",
         shortfalls=()
-        if attempt.winners
+        if attempt.best_nodes
         else tuple(describe_shortfalls(outline.blockers, evidence)),
         fragmentation=fragmentations(attempt, cluster) if situation in FITS_NO_NODE else (),
         scheduler_message="" if situation is Situation.SCHEDULER_NOT_SERVED else attempt.message,
         nomination=evidence.nomination,
         not_modelled=attempt.not_modelled,
         otherwise=_explain_if_tried(evidence, with_nodes=with_nodes),
-        also_blocked=evidence.also_blocked,
+        also_blocked=evidence.further_blockers,
         requests=resource_requests(attempt.pod),
         nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),
     )
@@ -162,17 +162,17 @@ def _with_basics(
         situation=outline.situation,
         recorded=outline.recorded,
         placement=outline.placement,
-        lacking_room=outline.lacking_room,
-        feasible=outline.feasible,
-        sought=outline.sought,
-        sought_by=outline.sought_by,
+        room_shortage=outline.room_shortage,
+        feasible=outline.feasible_nodes,
+        sought=outline.feasible_node_limit,
+        sought_by=outline.node_limit_setting,
         rejection=outline.rejection,
         blockers=outline.blockers,
         combinations=outline.combinations,
         preemption=outline.preemption,
-        recovers=investigation.recovers,
+        recovers=investigation.recovers_by_itself,
         pools=evidence.target_pools.pools if is_tried else (),
-        winners=evidence.attempt.winners if is_tried else (),
+        winners=evidence.attempt.best_nodes if is_tried else (),
         waiting_outcome=evidence.waiting_outcome if is_tried else None,
     )
 
@@ -183,7 +183,7 @@ def _is_tried(evidence: Evidence) -> bool:
     There are none if the snapshot lacks the nodes, or if the pod has a node, is being deleted or
     has finished.
     """
-    return evidence.replayed and evidence.situation not in NO_LONGER_TRIED
+    return evidence.was_replayed and evidence.situation not in NO_LONGER_TRIED
 
 
 def _priority_rows(investigation: Investigation) -> tuple[tuple[Row, ...], Row | None]:
@@ -208,9 +208,11 @@ def _priority_rows(investigation: Investigation) -> tuple[tuple[Row, ...], Row |
 
 def _explain_if_tried(evidence: Evidence, *, with_nodes: bool) -> Explanation | None:
     """Explain what a skipped pod, such as a gated one, would get if it were tried; else None."""
-    if evidence.if_tried is None:
+    if evidence.evidence_if_tried is None:
         return None
-    pod = describe(investigate(evidence.if_tried), with_nodes=with_nodes, is_hypothetical=True)
+    pod = describe(
+        investigate(evidence.evidence_if_tried), with_nodes=with_nodes, is_hypothetical=True
+    )
     return pod.explanation(pod.alone)
 
 
@@ -237,11 +239,11 @@ def reported_diagnosis(
         outlook=(*outlook_texts, *old_pods_outlook(evidence)),
         facts={name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
         leads=tuple(lead.without_facts() for lead in investigation.leads),
-        obstacles=tuple(each.reported for each in investigation.obstacles),
+        obstacles=tuple(each.for_report for each in investigation.obstacles),
         clauses=investigation.headline_clauses,
-        shared_cause=investigation.shared_cause,
-        changes=investigation.culprit.changes if investigation.culprit else (),
-        down=down,
+        shared_cause_key=investigation.shared_cause_key,
+        culprit_changes=investigation.culprit.changes if investigation.culprit else (),
+        down_workload=down,
     )
 
 

@@ -57,7 +57,7 @@ def group_pods(
     builders = {members[0].pod.key: _builder_for(members, replays.snapshot) for members in groups}
     explanations = sorted((build() for build in builders.values()), key=_worst_first)
     notes = list(dict.fromkeys(_sampling_notes(member.outline for member in pods)))
-    if pods and Node.__name__ in replays.snapshot.unread:
+    if pods and Node.__name__ in replays.snapshot.unreadable_kinds:
         notes.insert(0, Row(Label.UNSURE, _MISSING_RIGHTS_NOTE))
     return PodGroups(
         tuple(explanations),
@@ -85,11 +85,13 @@ def _sampling_notes(outlines: Iterable[Outline]) -> Iterator[Row]:
     The scheduler stops searching once it has found enough nodes to score.
     """
     for outline in outlines:
-        if outline.sought is not None:  # the number of fitting nodes at which the search stops
+        if (
+            outline.feasible_node_limit is not None
+        ):  # the number of fitting nodes at which the search stops
             yield Row(
                 Label.UNSURE,
-                f"the scheduler scores only the first {outline.sought} of the "
-                f"{len(outline.feasible)} nodes that fit ({outline.sought_by}), so another "
+                f"the scheduler scores only the first {outline.feasible_node_limit} of the "
+                f"{len(outline.feasible_nodes)} nodes that fit ({outline.node_limit_setting}), so another "
                 "node may win",
                 is_detail=True,
             )
@@ -110,7 +112,7 @@ def _builder_for(members: Sequence[OutlinedPod], snapshot: Snapshot) -> Explanat
         pods=pods,
         owners=owners,
         agreement=compared[0],
-        reworded_count=sum(agreement.same_reasons for agreement in compared),
+        reworded_count=sum(agreement.has_same_reasons for agreement in compared),
         agreements={status: counts[status] for status in AgreementStatus if counts[status]},
     )
     return partial(described.explanation, group)
@@ -121,7 +123,9 @@ def _worst_first(explanation: Explanation) -> tuple[bool, int, bool, int, str]:
     # A pod whose init container waits for other pods comes after those, which are the root cause.
     waits_for_other_pods = bool(explanation.diagnosis.facts.get("waits_for"))
     # A pod that has a node but is stuck there ranks like one whose volume is on another node.
-    situation = Situation.VOLUME_ELSEWHERE if explanation.stuck else explanation.situation
+    situation = (
+        Situation.VOLUME_ELSEWHERE if explanation.is_stuck_on_node else explanation.situation
+    )
     preemption_helps = explanation.preemption is not None and bool(explanation.preemption.nodes)
     return (
         waits_for_other_pods,

@@ -37,15 +37,15 @@ class Outline(Record):
 
     pod_key: str
     situation: Situation
-    shared_cause: Hashable
+    shared_cause_key: Hashable
     replayed: ReplayedResult
     """What is compared with the message that the real scheduler has recorded on a pod."""
     recorded: RecordedMessage | None = None
     placement: Placement | None = None
-    lacking_room: RoomShortage | None = None
-    feasible: tuple[str, ...] = ()
-    sought: int | None = None
-    sought_by: str = ""
+    room_shortage: RoomShortage | None = None
+    feasible_nodes: tuple[str, ...] = ()
+    feasible_node_limit: int | None = None
+    node_limit_setting: str = ""
     rejection: tuple[ReportedCause, ...] = ()
     blockers: tuple[Blocker, ...] = ()
     combinations: tuple[Combination, ...] = ()
@@ -57,8 +57,8 @@ class Outline(Record):
         """A key that is equal for pods that are Pending for the same reasons."""
         return (
             self.situation,
-            self.shared_cause,
-            self.lacking_room,
+            self.shared_cause_key,
+            self.room_shortage,
             tuple((cause.code, cause.subject) for cause in self.rejection),
             tuple(
                 (blocker.cause.code, blocker.subject, len(blocker.nodes))
@@ -77,21 +77,23 @@ def outline_of(investigation: Investigation) -> Outline:
     basics = (
         evidence.pod.key,
         evidence.situation,
-        investigation.shared_cause,
+        investigation.shared_cause_key,
         evidence.replayed_result,
     )
-    if not evidence.replayed:  # the snapshot lacks the nodes
+    if not evidence.was_replayed:  # the snapshot lacks the nodes
         return Outline(*basics, recorded=recorded_message(evidence.pod))
     rejections = rejections_of(evidence)
     if rejections is None:  # no scheduler tries the pod any more, such as one that has a node
         return Outline(*basics, placement=evidence.placement)
     return Outline(
         *basics,
-        lacking_room=_room_shortage(evidence) if investigation.diagnosis.needs_nodes else None,
-        feasible=attempt.feasible,
-        sought=attempt.nodes_to_find,
-        sought_by=attempt.nodes_to_find_setting,
-        rejection=causes_of([rejections.rejection] if rejections.rejection is not None else []),
+        room_shortage=_room_shortage(evidence) if investigation.diagnosis.needs_nodes else None,
+        feasible_nodes=attempt.feasible_nodes,
+        feasible_node_limit=attempt.nodes_to_find,
+        node_limit_setting=attempt.nodes_to_find_setting,
+        rejection=causes_of(
+            [rejections.early_rejection] if rejections.early_rejection is not None else []
+        ),
         blockers=rejections.blockers,
         combinations=rejections.combinations,
         preemption=rejections.preemption,
@@ -105,7 +107,7 @@ def _room_shortage(evidence: Evidence) -> RoomShortage | None:
     if not any(group.stage is FunnelStage.CAPACITY for group in rejection_groups):
         return None
     return RoomShortage(
-        nodes=evidence.funnel.unavailable.union(evidence.funnel.remaining_nodes),
+        nodes=evidence.funnel.ignored_unavailable_nodes.union(evidence.funnel.remaining_nodes),
         preempts=evidence.situation is Situation.PREEMPTION_WILL_HELP,
         gets_new_node=evidence.gets_new_node,
         has_cordon=any(is_cordon(group.cause) for group in rejection_groups),

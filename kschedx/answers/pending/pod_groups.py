@@ -61,7 +61,7 @@ def why_group_or_queue(
         return None  # The ordinary `why` looks among Kueue's jobs too, and else reports the error.
     name = question.target.partition("/")[2]
     kind = kind_named_in_target(snapshot, question.target, question.namespace)
-    if kind is not None and kind.source in GROUP_KINDS:
+    if kind is not None and kind.type_or_deferred in GROUP_KINDS:
         namespace = question.namespace
         if "/" in name:  # The target is "KIND/NAMESPACE/NAME".
             namespace, _, name = name.partition("/")
@@ -102,7 +102,7 @@ class _Session(Record):
         scheduler = setup.batch_scheduler
         require_batch_kinds(snapshot)
         cluster = setup.view_of(snapshot, scheduler)
-        return cls(setup, scheduler, cluster, scheduler.batch(cluster, on_progress))
+        return cls(setup, scheduler, cluster, scheduler.run_batch_session(cluster, on_progress))
 
 
 def _group_of_pod(pod: Pod, snapshot: Snapshot) -> PodGroup | None:
@@ -147,12 +147,14 @@ def _why_group(
     # A group that waits for Volcano itself or for terminating pods gets advice without a search.
     if question.with_fixes and (step := gang_step(explanation)):
         fixes = advise(KnownFixes([step]))
-    elif question.with_fixes and explanation.state.finding:  # The group is blocked.
+    elif question.with_fixes and explanation.state.is_problem:  # The group is blocked.
         from kschedx.advice.remedies.queues.pod_groups import GroupSolver
         from kschedx.advice.searches.solver import SolverSearch
         from kschedx.advice.wording.fixes import scope_for
 
-        solver = GroupSolver(batch.groups[key], batch, cluster, scheduler, session.setup.server)
+        solver = GroupSolver(
+            batch.groups[key], batch, cluster, scheduler, session.setup.server_release
+        )
         fixes = replace(
             advise(SolverSearch(solver.solve, scope_for(solver.pending_pod(), cluster))),
             shows_all=question.all_fixes,
@@ -183,7 +185,7 @@ def _find_leads(session: _Session, group: PodGroup) -> tuple[Lead, ...]:
     need = None
     # If the replay starts the group or evicts for it, the next step is up to the real scheduler.
     if pods and any(binds_and_evictions(session.batch.groups[key_of(group)], session.batch)):
-        need = Need(NeedKind.DECISION, pods[0].spec.scheduler_name, certain=False)
+        need = Need(NeedKind.DECISION, pods[0].spec.scheduler_name, is_expected_on_nodes=False)
     return AllReplays(snapshot, session.setup).leads_for_queued_job([group, *pods], need, cluster)
 
 
@@ -203,7 +205,7 @@ def _why_queue(session: _Session, queue: Queue) -> QueueReport:
 
 def _missing_kinds(snapshot: Snapshot) -> tuple[str, ...]:
     """Return the object kinds that batch scheduling needs but the snapshot did not read."""
-    no_nodes = not snapshot.all(Node) and not snapshot.read(Node)
+    no_nodes = not snapshot.all(Node) and not snapshot.was_read(Node)
     node_kind = [Node.__name__] if no_nodes else []
     return (*node_kind, *unread_kinds(snapshot))
 
@@ -222,13 +224,13 @@ def require_batch_kinds(snapshot: Snapshot) -> None:
 
 def batch_notes(batch: Batch) -> Iterator[str]:
     """Yield notes on what is assumed or uncertain in the replay of a batch scheduler."""
-    if batch.assumed:  # It says why the real configuration is not known.
-        yield f"the scheduler's default configuration is assumed: {batch.assumed}"
+    if batch.default_config_reason:  # It says why the real configuration is not known.
+        yield f"the scheduler's default configuration is assumed: {batch.default_config_reason}"
     if batch.not_modelled:
         yield f"not replayed: {', '.join(batch.not_modelled)}"
-    if batch.may_evict:
-        yield f"{join_names(batch.may_evict)} may evict pods, so a group that waits here may start"
-    if batch.by_chance:
+    if batch.unmodelled_evicting_features:
+        yield f"{join_names(batch.unmodelled_evicting_features)} may evict pods, so a group that waits here may start"
+    if batch.depends_on_chance:
         yield (
             "Volcano chooses at random among equal nodes and pods: "
             "another session may end otherwise"
@@ -237,11 +239,11 @@ def batch_notes(batch: Batch) -> Iterator[str]:
 
 def _doubt_rows(batch: Batch) -> Iterator[Row]:
     """Yield the limits of the Volcano replay that could change whether a group starts."""
-    if batch.assumed:
+    if batch.default_config_reason:
         yield Row(Label.UNSURE, "Volcano's default configuration is assumed")
     if batch.not_modelled:
         names = join_few_names(batch.not_modelled)
         yield Row(Label.UNSURE, f"not simulated, but in Volcano's configuration: {names}")
-    if batch.may_evict:
-        names = join_few_names(batch.may_evict)
+    if batch.unmodelled_evicting_features:
+        names = join_few_names(batch.unmodelled_evicting_features)
         yield Row(Label.UNSURE, f"{names} may evict pods, so a gang may start anyway")

@@ -49,7 +49,7 @@ def queues(
 def _volcano_report(snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> QueuesReport:
     scheduler = setup.batch_scheduler
     require_batch_kinds(snapshot)
-    batch = scheduler.batch(setup.view_of(snapshot, scheduler), on_progress)
+    batch = scheduler.run_batch_session(setup.view_of(snapshot, scheduler), on_progress)
     return QueuesReport(
         scheduler=scheduler.name,
         queues=tuple(QueueRow.of(queue) for _, queue in sorted(batch.queues.items())),
@@ -96,7 +96,7 @@ def _replay_kueue(
             name,
             next(iter(queue.cohorts), ""),
             tuple(local_queues.get(name, ())),
-            tuple(map(describe_inactivity, queue.inactive)),
+            tuple(map(describe_inactivity, queue.inactive_reasons)),
             quotas,
             admitted=admitted_counts[name],
             waiting=total_counts[name] - admitted_counts[name],

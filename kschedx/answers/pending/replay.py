@@ -113,12 +113,14 @@ class Replay:
 
         The investigation's evidence must have been collected with `with_remedies`.
         """
-        if investigation.recovers and not all_fixes:  # --all-fixes may show how to save the wait
+        if (
+            investigation.recovers_by_itself and not all_fixes
+        ):  # --all-fixes may show how to save the wait
             return PodFixes(Fixes())
         evidence = investigation.evidence
         search = PodSearch(investigation, self.scheduler, all_fixes, only_shown)
         advised = advise(search)
-        fixes = advised if advised.items or advised.replays or search.is_searched else None
+        fixes = advised if advised.items or advised.replays or search.can_test_edits else None
         scale_up = explanation.scale_up and with_pool_fixes(
             explanation.scale_up, pool_fixes(evidence)
         )
@@ -147,18 +149,18 @@ class Replay:
         helpers = ReplayHelpers(
             self.replay_pod,
             self.waiting_simulations,
-            autoscaler.answer if autoscaler else None,
+            autoscaler.predict_scale_up if autoscaler else None,
             self._settings.ignored,
         )
         evidence = replay_pod(
             pod, self.cluster, self.scheduler, helpers, with_nodes=with_nodes, with_drift=with_drift
         )
         if with_remedies:
-            evidence = replace(evidence, is_featured=True)
+            evidence = replace(evidence, is_explained_in_full=True)
             if evidence.replay_autoscaler:  # The autoscaler is replayed for this pod.
                 evidence = replace(evidence, autoscaler=autoscaler)
         # With partial input, such as pasted text, keep only what does not rest on unknown fields.
-        return drop_unproven_results(evidence) if self.snapshot.unknown else evidence
+        return drop_unproven_results(evidence) if self.snapshot.unknown_fields else evidence
 
     def replay_pod(self, pod: Pod) -> Evidence:
         """Return the evidence about a related pod, such as an agent that other pods wait for.
@@ -183,7 +185,7 @@ class Replay:
         return None if self._autoscaling is None else self._autoscaling.model_for(self.cluster)
 
     @property
-    def outcomes(self) -> OutcomeSimulator | None:
+    def outcome_simulator(self) -> OutcomeSimulator | None:
         """The simulator for fixes and for waiting in this cluster; None for a batch scheduler."""
         return shared_outcomes(self.waiting_simulations) if self.waiting_simulations else None
 
@@ -210,15 +212,17 @@ class AllReplays:
         self.kueue: KueueView | None = None
         """The replay of Kueue's admission; None until `answers.admission` needs and stores it."""
 
-    def of(self, pod: Pod) -> Replay:
+    def for_pod(self, pod: Pod) -> Replay:
         """Return the Replay for the pod's scheduler, creating it on first use."""
         scheduler = self.setup.scheduler_for(pod)
         replay = self._cache.get(id(scheduler))
         if replay is None:
             setup = self.setup
             cluster = setup.view_of(self.snapshot, scheduler)
-            replay = Replay(cluster, scheduler, setup.server, setup.autoscaler, self.on_progress)
-            replay.replay_for = self.of
+            replay = Replay(
+                cluster, scheduler, setup.server_release, setup.autoscaler, self.on_progress
+            )
+            replay.replay_for = self.for_pod
             self._cache[id(scheduler)] = replay
         return replay
 
@@ -227,12 +231,12 @@ class AllReplays:
         """The view of any scheduler, for a question that does not depend on which."""
         existing = next(iter(self._cache.values()), None)
         # An empty pod gets the default scheduler.
-        return (existing or self.of(Pod())).cluster
+        return (existing or self.for_pod(Pod())).cluster
 
     def evidence_of(self, subject: Subject) -> Evidence:
         """Return the evidence about a workload or another object itself, apart from its pods."""
         return workload_evidence(
-            subject.item, self.any_cluster, lambda pod: self.of(pod).replay_pod(pod), subject
+            subject.item, self.any_cluster, lambda pod: self.for_pod(pod).replay_pod(pod), subject
         )
 
     def leads_for_queued_job(
@@ -249,8 +253,8 @@ class AllReplays:
         evidence = Evidence(
             Attempt(cluster.view(pod), ""),
             cluster,
-            replayed=False,
-            replay_pod=lambda other: self.of(other).replay_pod(other),
+            was_replayed=False,
+            replay_pod=lambda other: self.for_pod(other).replay_pod(other),
         )
         distinct: dict[int, Object] = {}
         for item in items:
@@ -259,7 +263,7 @@ class AllReplays:
         reported = islice(reported_faults(distinct.values(), evidence), _MAX_REPORTS)
         component_leads = leads_for(need, evidence) if need is not None else ()
         # What the objects report is only mentioned. It neither leads the answer nor gets a fix.
-        remarks = (replace(lead, in_headline=False, facts=None) for lead in reported)
+        remarks = (replace(lead, is_in_headline=False, facts=None) for lead in reported)
         return *component_leads, *remarks
 
     @property
@@ -305,7 +309,7 @@ def map_pending(
     for pod in pods:
         if not pod.pending:
             continue
-        replay = replays.of(pod)
+        replay = replays.for_pod(pod)
         # A pod with a node, or with unknown fields, is explained by its own status and events, so
         # it shares no result.
         if pod.spec.node_name or replay.snapshot.unknown_fields_of(pod):
@@ -323,7 +327,7 @@ def map_pending(
         results = {}
         for pod in part:
             on_progress("kinds of pods", next(counter), total)
-            results[pod.key] = work(replays.of(pod), pod)
+            results[pod.key] = work(replays.for_pod(pod), pod)
         return results
 
     # The first pod is done before the work is distributed, so that the others share what it caches.

@@ -85,7 +85,7 @@ def find_other_subject(snapshot: Snapshot, target: str, namespace: str | None) -
         return find_node(snapshot, path[0])
     if kind.type is Namespace:
         return snapshot.get(Namespace, path[0]) or Namespace(metadata=ObjectMeta(path[0]))
-    if kind.type is CronJob and not snapshot.read(CronJob):
+    if kind.type is CronJob and not snapshot.was_read(CronJob):
         # The CronJobs were not read, but their Jobs show enough about them.
         cron_jobs = (cron_job_of(job, snapshot) for job in snapshot.all(Job).values())
         snapshot = snapshot.with_objects(filter(None, cron_jobs))
@@ -197,13 +197,13 @@ def _after_waiting(now: InvestigatedSubject, replays: AllReplays) -> Investigate
     assert subject is not None
     if present.decisive_lead is not None:  # such as a broken controller, or a misspelt image
         return now
-    simulations = replays.of(present.evidence.pod).waiting_simulations
+    simulations = replays.for_pod(present.evidence.pod).waiting_simulations
     evidence = replace(present.evidence, waiting_simulations=simulations)
     if recovery.RecoversByItself.recognize(evidence):
         investigation = investigate(evidence)
         leads = tuple(lead for lead in investigation.leads if not _only_blames_change(lead))
         investigation = replace(investigation, leads=leads)
-        if investigation.recovers:
+        if investigation.recovers_by_itself:
             diagnosis = reported_diagnosis(investigation)
             return InvestigatedSubject(
                 subject.state, diagnosis, Fixes(), is_fault=False, recovers=True
@@ -242,8 +242,8 @@ def _investigate_present_state(subject: Subject, replays: AllReplays) -> Investi
 
 def _only_blames_change(lead: Lead) -> bool:
     """Return whether the lead suspects the last rollout, although no value is evidently wrong."""
-    # `meant` is the value that was probably intended, as for a typo.
-    is_mistake = lead.facts is not None and lead.facts.meant is not None
+    # `meant_value` is the value that was probably intended, as for a typo.
+    is_mistake = lead.facts is not None and lead.facts.meant_value is not None
     return lead.code == "revision-changed" and not is_mistake
 
 
@@ -254,7 +254,7 @@ def _without_blaming_the_change(lead: Lead) -> Lead:
     """
     if not _only_blames_change(lead):
         return lead
-    return replace(lead, certainty=Certainty.POSSIBLE, in_headline=False, facts=None)
+    return replace(lead, certainty=Certainty.POSSIBLE, is_in_headline=False, facts=None)
 
 
 def _manual_fixes(investigation: Investigation) -> Fixes:
@@ -283,8 +283,8 @@ def _investigate_unused_claim(subject: Subject, replays: AllReplays) -> Investig
     volume = Volume("data", persistent_volume_claim=ClaimVolume(claim.name))
     spec = PodSpec(volumes=(volume,), tolerations=(Toleration(operator="Exists"),))
     pod = Pod(metadata=ObjectMeta(f"user-of-{claim.name}", claim.namespace), spec=spec)
-    pod = admit_copy(pod, Admission(replays.snapshot, replays.setup.server), uid="")
-    investigation = investigate(replays.of(pod).evidence(pod))
+    pod = admit_copy(pod, Admission(replays.snapshot, replays.setup.server_release), uid="")
+    investigation = investigate(replays.for_pod(pod).evidence(pod))
     if not (
         isinstance(investigation.diagnosis, ClaimDiagnosis) or shown_state(investigation.evidence)
     ):
@@ -311,7 +311,7 @@ def effect_on_cron_job(pod: Pod, replays: AllReplays) -> tuple[str, ...]:
     cron_job = cron_job_of(job, snapshot) if job is not None else None
     if cron_job is None:
         return ()
-    subject = subject_for(cron_job, snapshot, replays.setup.server)
+    subject = subject_for(cron_job, snapshot, replays.setup.server_release)
     diagnosis = investigate_subject(subject, replays).diagnosis
     if diagnosis.code != "jobs-unfinished":
         return ()
@@ -325,7 +325,9 @@ def held_up_workloads(
 
     Each of them either `is_fault`, or `recovers` by itself.
     """
-    troubled = troubled_workloads(replays.snapshot, namespace, replays.setup.server, selector)
+    troubled = troubled_workloads(
+        replays.snapshot, namespace, replays.setup.server_release, selector
+    )
     for workload, pods, state in troubled:
         subject = Subject(workload, pods, state)
         now = _investigate_present_state(subject, replays)
@@ -338,7 +340,7 @@ def held_up_workloads(
         diagnosis = now.diagnosis
         # "pods-missing" names no cause by itself, so it needs a lead that does.
         has_cause = diagnosis.code != "pods-missing" or any(
-            lead.in_headline for lead in diagnosis.leads
+            lead.is_in_headline for lead in diagnosis.leads
         )
         if now.is_fault and has_cause:
             yield _after_waiting(now, replays).explanation()
@@ -349,7 +351,7 @@ def require_namespace(snapshot: Snapshot, name: str | None) -> None:
     known = snapshot.all(Namespace)
     if name is None or name in known or not (known and snapshot.complete):
         return
-    # `read_in` has, for each kind, the namespaces in which its objects were read.
-    if not any(name in namespaces for namespaces in (snapshot.read_in or {}).values()):
+    # `namespaces_read` has, for each kind, the namespaces in which its objects were read.
+    if not any(name in namespaces for namespaces in (snapshot.namespaces_read or {}).values()):
         hint = did_you_mean(closest_names(name, known)) or None
         raise KschedxError("no-such-namespace", f"namespace {name} does not exist", hint=hint)

@@ -77,11 +77,11 @@ def drop_unproven_results(evidence: Evidence) -> Evidence:
     gap = _find_gap(evidence)
     if gap is not None:
         empty_attempt = Attempt(evidence.attempt.pod, evidence.attempt.scheduler)
-        return Evidence(empty_attempt, evidence.cluster, replayed=False, gap=gap)
-    if evidence.if_tried:
-        # `if_tried` predicts what would happen to a pod that the scheduler skips, such as a gated
+        return Evidence(empty_attempt, evidence.cluster, was_replayed=False, input_gap=gap)
+    if evidence.evidence_if_tried:
+        # `evidence_if_tried` predicts what would happen to a pod that the scheduler skips, such as a gated
         # pod. No recorded message can confirm that prediction.
-        return replace(evidence, if_tried=None, reason_if_tried="")
+        return replace(evidence, evidence_if_tried=None, reason_if_tried="")
     return evidence
 
 
@@ -153,7 +153,7 @@ def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> InputGap | None:
     attempt = evidence.attempt
     code = diagnosis.code
     gap = gap_in(attempt, snapshot)
-    recorded = evidence.agreement.recorded
+    recorded = evidence.message_agreement.recorded
     # It is "" for a diagnosis that needs no confirmation, and every message contains "".
     confirming_text = _CONFIRMING_TEXTS.get(code, "").format(getattr(diagnosis, "resource", ""))
     knows_containers = unknown.CONTAINERS not in snapshot.unknown_fields_of(pod)
@@ -169,10 +169,10 @@ def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> InputGap | None:
         return _gap_in_storage_or_workload(code, evidence) if code == "no-matching-node" else gap
 
     # Some diagnoses are doubtful even if `gap_in` accepts the replay.
-    evaluates_nodes = not (attempt.prefilter or attempt.held)
+    evaluates_nodes = not (attempt.prefilter_rejection or attempt.pre_enqueue_rejection)
     # The input may not show which init containers are sidecars. Only the message's part on
     # preemption then shows whether a sidecar makes the pod larger than a node.
-    message_differs = evidence.agreement.status is AgreementStatus.DIFFERS
+    message_differs = evidence.message_agreement.status is AgreementStatus.DIFFERS
     may_be_larger = message_differs and pod.spec.init_containers and code not in _CONFIRMING_TEXTS
     is_unconfirmed = recorded and confirming_text not in recorded
     if code in _CODES_OF_FITTING_PODS or (evaluates_nodes and (may_be_larger or is_unconfirmed)):
@@ -185,7 +185,7 @@ def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> InputGap | None:
     may_share_port = code == "host-port-in-use" and re.search("Insufficient|Too many", recorded)
     knows_nodes = has_all_node_fields(snapshot) or code in _CODES_FROM_NODE_TABLE
     if evidence.situation in LACKS_A_NODE and has_essentials and knows_nodes and not may_share_port:
-        return replace(gap, obstacle=diagnosis.reason(evidence))
+        return replace(gap, obstacle_clause=diagnosis.reason(evidence))
     return gap
 
 

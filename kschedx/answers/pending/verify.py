@@ -59,7 +59,7 @@ class _Verifier:
         self._setup = setup
         self._scheduler = setup.scheduler
         self.cluster = setup.view_of(snapshot, self._scheduler)
-        self._nodes_not_read = not self.cluster.nodes and not snapshot.read(Node)
+        self._nodes_not_read = not self.cluster.nodes and not snapshot.was_read(Node)
         self._on_progress = on_progress
         self._pending_counts: Counter[AgreementStatus] = Counter()
         self._disagreements: list[Disagreement] = []
@@ -107,9 +107,11 @@ class _Verifier:
                 attempt, has_what_if_changes=self.cluster.snapshot.has_what_if_changes
             ),
         )
-        # `same_reasons` means that the messages differ, but not in substance. That is expected with
+        # `has_same_reasons` means that the messages differ, but not in substance. That is expected with
         # an `unsupported_version`: a cluster version in whose place kschedx replays another one.
-        if agreement.same_reasons and (version := self._setup.server.unsupported_version):
+        if agreement.has_same_reasons and (
+            version := self._setup.server_release.unsupported_version
+        ):
             return _not_comparable(f"the same reasons, in the wording of {version}")
         if agreement.status is AgreementStatus.DIFFERS and self.cluster.snapshot.lacks_pods:
             return _not_comparable("the pods of other namespaces were not read")
@@ -171,8 +173,8 @@ class _Verifier:
         # claims, the scheduler's rules are therefore prepared anew, for the cluster without it.
         volumes = pod.pod.spec.volumes
         if any(volume.persistent_volume_claim or volume.ephemeral for volume in volumes):
-            node_without_pod = node.without((pod,))
-            return self._scheduler.rules(
+            node_without_pod = node.without_pods((pod,))
+            return self._scheduler.prepare_rules(
                 pod, self.cluster.with_node(node_without_pod)
             ).verdicts_on_own_node(node_without_pod)
         # For other pods, it is much cheaper to adjust the rules of the unchanged cluster.
@@ -186,7 +188,7 @@ class _Verifier:
         view = self.cluster.view(pod.pod.with_spec(node_name=""))
         equivalence_key = self._scheduler.equivalence_key(view)
         if self._last_rules is None or self._last_equivalence_key != equivalence_key:
-            self._last_rules = self._scheduler.rules(view, self.cluster)
+            self._last_rules = self._scheduler.prepare_rules(view, self.cluster)
             self._last_equivalence_key = equivalence_key
         return self._last_rules
 

@@ -143,8 +143,8 @@ def _add_if_known(first: int | None, second: int | None) -> int | None:
 
 def _main_cause_code(evidence: Evidence, diagnosis: Diagnosis, rejections: Rejections) -> str:
     """Return the code of the main reason why a pod is Pending."""
-    if rejections.rejection is not None:  # The pod is rejected before any node is checked.
-        return rejections.rejection.causes[0].code
+    if rejections.early_rejection is not None:  # The pod is rejected before any node is checked.
+        return rejections.early_rejection.causes[0].code
     if rejections.blockers and evidence.situation in FITS_NO_NODE:
         # The first blocker may be about nodes that the pod is not meant for. Use it only if it is
         # among the causes that the diagnosis is about, and else take the most common of those.
@@ -204,12 +204,14 @@ def _new_node_helps(
     for new_node in _propose_new_nodes(blockers, replay.cluster):
         cluster = add_node(new_node, replay.cluster)
         try:
-            if rules is not None and rules.rejected_by_node_alone(cluster.nodes[new_node.name]):
+            if rules is not None and rules.rejected_by_node_alone(
+                cluster.nodes[new_node.first_node_name]
+            ):
                 # Preparing rules is expensive. Those of the previous node are enough to see that
                 # this node is too small, for example.
                 continue
-            rules = replay.scheduler.rules(evidence.attempt.pod, cluster)
-            verdicts = rules.verdicts_on(cluster.nodes[new_node.name])
+            rules = replay.scheduler.prepare_rules(evidence.attempt.pod, cluster)
+            verdicts = rules.verdicts_on(cluster.nodes[new_node.first_node_name])
         except CycleError:
             return None
         if not verdicts:  # No rule rejects the pod on the new node.
@@ -230,7 +232,9 @@ def _propose_new_nodes(blockers: Sequence[Blocker], cluster: ClusterView) -> Ite
     for blocker in blockers:
         if _affects_new_node(blocker):
             unsuitable.update(blocker.nodes)
-    size_groups = sorted(cluster.index.by_size, key=lambda group: -group[0].allocatable.get(CPU, 0))
+    size_groups = sorted(
+        cluster.node_index.by_size, key=lambda group: -group[0].allocatable.get(CPU, 0)
+    )
     for nodes in size_groups:
         # The order is reversed so that the first node of each zone is the one that stays.
         by_zone = {

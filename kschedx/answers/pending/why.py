@@ -114,7 +114,7 @@ class WhyQuestion(Record):
     """Whether to search for more than the first few fixes."""
     for_short_screen: bool = False
     """Whether the report is only for the default text output, which shows few fixes and details."""
-    spread: ParallelMap = map_sequentially
+    parallel_map: ParallelMap = map_sequentially
     """The function that computes the explanations of many pods, possibly in parallel."""
     on_settled: OnSettled[PodVerdict | WhyReport] = ignore_unfinished
     """A callback that gets previews of the report. It is called only if there is a target."""
@@ -154,9 +154,9 @@ def why(
     overview = _overview_of(parts, replays)
     is_overview = overview and isinstance(parts.target, AllPods)
     # `snapshot.unknown` has the fields that the input lacks, as in pasted `kubectl describe` text.
-    if not (question.with_fixes and is_overview) or snapshot.unknown:
+    if not (question.with_fixes and is_overview) or snapshot.unknown_fields:
         parts = _with_fix_for_remaining_pods(parts, overview, question, replays)
-        return why_report(parts, overview, all_notes(parts, replays), setup.effects)
+        return why_report(parts, overview, all_notes(parts, replays), setup.what_if_effects)
     from kschedx.answers.overview.fixes import overview_report_with_fixes
 
     return overview_report_with_fixes(
@@ -180,7 +180,7 @@ def _answer_for_row(
     overview = _overview_of(parts, replays)
     parts = _with_fix_for_remaining_pods(parts, overview, question, replays)
     notes = dict.fromkeys((*first_notes, *all_notes(parts, replays)))
-    return why_report(parts, overview, tuple(notes), replays.setup.effects)
+    return why_report(parts, overview, tuple(notes), replays.setup.what_if_effects)
 
 
 def _resolve_target(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> str | None:
@@ -192,7 +192,7 @@ def _resolve_target(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> 
     if question.target is None:
         return None
     namespace, _, name = question.target.removeprefix("pod/").rpartition("/")
-    for key, workload in setup.replaced.items():
+    for key, workload in setup.workload_by_stopped_pod.items():
         asked_key = f"{namespace or question.namespace or workload.namespace}/{name}"
         if key == asked_key and key not in snapshot.all(Pod):
             return f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
@@ -215,7 +215,7 @@ def _find_pods_in_question(
             _, namespace_pods = pods_in(snapshot, target.name)
             return namespace_pods
         if not isinstance(target, list):
-            return subject_for(target, snapshot, setup.server).pods
+            return subject_for(target, snapshot, setup.server_release).pods
     return []
 
 
@@ -242,13 +242,13 @@ def _preview(groups: PodGroups, target: OneObject, replays: AllReplays) -> WhyRe
     """Return the report on one object as far as it is known before the search for fixes."""
     parts = WhyParts(groups, target)
     overview = _overview_of(parts, replays)
-    return why_report(parts, overview, all_notes(parts, replays), replays.setup.effects)
+    return why_report(parts, overview, all_notes(parts, replays), replays.setup.what_if_effects)
 
 
 def _explain_question(question: WhyQuestion, replays: AllReplays) -> WhyParts:
     """Explain the target. For pasted output of kubectl, infer the target if there is none."""
     snapshot = replays.snapshot
-    is_pasted_text = bool(snapshot.unknown)
+    is_pasted_text = bool(snapshot.unknown_fields)
     is_open_question = question.target is None and question.selector.empty
     if not (is_pasted_text and is_open_question):
         return _explain_target(question, replays)
@@ -384,7 +384,7 @@ def _explain_object(
         if not groups.explanations:
             return groups, state
         target = snapshot.all(Pod)[groups.explanations[0].pod.key]
-    replay = replays.of(target)
+    replay = replays.for_pod(target)
     investigation = investigate(replay.evidence(target, with_nodes=question.with_nodes))
     groups = _group_of_one(target, investigation, question, replays)
     view = replay.cluster.nodes[node.name]
@@ -394,13 +394,13 @@ def _explain_object(
 def _explain_pod(
     pod: Pod, question: WhyQuestion, replays: AllReplays
 ) -> tuple[PodGroups, OneObject]:
-    evidence = replays.of(pod).evidence(
+    evidence = replays.for_pod(pod).evidence(
         pod, with_nodes=question.with_nodes, with_remedies=question.with_fixes
     )
     investigation = investigate(evidence)
     siblings = count_siblings(pod, evidence, replays)
     # Show the verdict early. The full explanation is slower, as it simulates what waiting brings.
-    verdict = verdict_of(investigation, siblings.count if siblings.are_all else 0)
+    verdict = verdict_of(investigation, siblings.count if siblings.are_all_pending_pods else 0)
     question.on_settled(verdict, Settled.VERDICT)
     groups = _group_of_one(pod, investigation, question, replays)
     state = OneObject(siblings=siblings, on_cron_job=effect_on_cron_job(pod, replays))
@@ -439,7 +439,9 @@ def _explain_all_pending(
         label_clause = "" if question.selector.empty else " with these labels"
         namespace_clause = "" if namespace is None else f" in {asked}"
         notes += (Row(Label.FOUND, f"no pods{label_clause} were found{namespace_clause}"),)
-    if Node.__name__ in snapshot.unread:  # Keep the note on the missing rights to list nodes.
+    if (
+        Node.__name__ in snapshot.unreadable_kinds
+    ):  # Keep the note on the missing rights to list nodes.
         notes += groups.notes
     namespace_object = snapshot.get(Namespace, namespace or "")
     if namespace_object is not None and namespace_object.metadata.deletion_timestamp:
@@ -449,7 +451,7 @@ def _explain_all_pending(
     # Also mention problems that involve no Pending pod. If the answer has other entries, the less
     # important of these notes are shown only with --details.
     has_others = bool(groups.explanations or kueue.admissions or faulty)
-    if dead_nodes := DeadNodes.among(pods, snapshot):
+    if dead_nodes := DeadNodes.hosting(pods, snapshot):
         listed = {f"{workload.kind} {workload.namespace}/{workload.name}" for workload in faulty}
         is_already_listed = bool(dead_nodes.waiting) and listed.issuperset(dead_nodes.waiting)
         notes += tuple(dead_node_rows(dead_nodes, has_others=has_others, is_said=is_already_listed))
@@ -468,9 +470,9 @@ def _explain_all_pending(
         notes=notes,
         is_empty=is_empty,
         lacks_pods=snapshot.lacks_pods,
-        lacking=tuple(workload for workload in faulty if workload.missing),
-        stuck=tuple(workload for workload in faulty if not workload.missing),
-        rejected=rejected_pods(pods, snapshot),
+        workloads_lacking_pods=tuple(workload for workload in faulty if workload.missing),
+        stuck_workloads=tuple(workload for workload in faulty if not workload.missing),
+        rejected_pods=rejected_pods(pods, snapshot),
     )
     return WhyParts(groups, state, kueue)
 
@@ -479,7 +481,7 @@ def _explain_workload(
     item: Object | ResourcePods, question: WhyQuestion, replays: AllReplays
 ) -> tuple[PodGroups, OneObject]:
     """Explain the state of a workload, or of any other object with pods, and its Pending pods."""
-    subject = subject_for(item, replays.snapshot, replays.setup.server)
+    subject = subject_for(item, replays.snapshot, replays.setup.server_release)
     explainer = _Explainer(replays, question)
     # The current revision is the one to repair, so one of its pods must be explained in full.
     pending = [pod for pod in subject.pods if pod.pending]
@@ -537,7 +539,7 @@ class _Explainer(Record):
             return outline, describe(investigation, outline, with_nodes=with_nodes)
 
         # The simulations for fixes share one work limit, which other processes could not draw on.
-        map_function = map_sequentially if self._wants_fixes else self.question.spread
+        map_function = map_sequentially if self._wants_fixes else self.question.parallel_map
         results = map_pending(self.replays, pending.values(), describe_pod, map_function)
 
         # `map_pending` works on only one of several equal pods. A leader may thus have received the
@@ -547,7 +549,7 @@ class _Explainer(Record):
             if leader.described is None:
                 pods_to_redo.append(pending[leader.outline.pod_key])
         leader_keys.clear()
-        redone = {pod.key: describe_pod(self.replays.of(pod), pod) for pod in pods_to_redo}
+        redone = {pod.key: describe_pod(self.replays.for_pod(pod), pod) for pod in pods_to_redo}
         return [
             OutlinedPod(pod, *redone.get(outline.pod_key, (outline, described)))
             for pod, (outline, described) in results
@@ -570,7 +572,7 @@ class _Explainer(Record):
 
         def search(explanation: Explanation) -> PodFixes:
             pod = self.replays.snapshot.all(Pod)[explanation.pod.key]
-            replay = self.replays.of(pod)
+            replay = self.replays.for_pod(pod)
             investigation = self.saved_investigations.get(pod.key) or self._investigate(replay, pod)
             return replay.search_fixes(
                 explanation, investigation, all_fixes=self.question.all_fixes, only_shown=only_shown

@@ -83,7 +83,7 @@ def _note_unread_claims(featured: Explanation | None, snapshot: Snapshot) -> Ite
     missing = [
         name for name in names if not snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
     ]
-    if missing and not snapshot.read(PersistentVolumeClaim, pod.namespace):
+    if missing and not snapshot.was_read(PersistentVolumeClaim, pod.namespace):
         claims = f"{noun_and_names('claim', missing)} {inflect(len(missing), 'was', 'were')}"
         yield Row(Label.UNSURE, f"its {claims} not read, and a volume may allow only some nodes")
 
@@ -106,7 +106,7 @@ def nearby_reports(
         featured_pod = snapshot.all(Pod)[featured.pod.key]
         subjects.insert(0, featured_pod)
         node_name = featured_pod.spec.node_name
-        nodes = {node_name} if node_name else set(featured.usable)
+        nodes = {node_name} if node_name else set(featured.usable_nodes)
 
     # Collect what the answer already says, so that it is not repeated. `statements` are quotes from
     # events and fields, and `leads` name other workloads that may be at fault.
@@ -116,9 +116,9 @@ def nearby_reports(
     if workload is not None and workload.recovers:
         codes.add("quota-exceeded")  # The Warnings on a quota that frees up would only alarm.
     if featured and featured.scale_up:
-        quoted.update(featured.scale_up.events_read)
+        quoted.update(featured.scale_up.covered_events)
     shown_leads = [lead for diagnosis in diagnoses for lead in diagnosis.leads if lead.rows]
-    named_workloads = {link.key for lead in shown_leads for link in lead.chain}
+    named_workloads = {link.subject_key for lead in shown_leads for link in lead.chain}
 
     pods = [snapshot.all(Pod)[pod.key] for group in explanations for pod in group.pods]
     surroundings = Surroundings(
@@ -143,10 +143,10 @@ def _is_solved(fixes: Fixes | None) -> bool:
 def count_siblings(pod: Pod, evidence: Evidence, replays: AllReplays) -> Siblings:
     """Count the Pending pods of the pod's workload that are scheduled like it."""
     snapshot = replays.snapshot
-    replay = replays.of(pod)
+    replay = replays.for_pod(pod)
     waiting = replay.cluster.waiting
     owner = top_workload(pod, snapshot)
-    fits_a_node = evidence.situation not in NO_LONGER_TRIED and evidence.attempt.winners
+    fits_a_node = evidence.situation not in NO_LONGER_TRIED and evidence.attempt.best_nodes
     if owner.kind == BARE_POD or pod.key not in waiting or fits_a_node:
         return Siblings()
     pending_keys = []
@@ -165,7 +165,7 @@ def count_siblings(pod: Pod, evidence: Evidence, replays: AllReplays) -> Sibling
     # and is not Pending yet. In neither case does the pod stand for a workload.
     has_workload = owner.kind != Pod.kind_name and bool(pod.metadata.uid)
     stands_for_all = has_workload and alike_count == len(pending_keys) and not snapshot.lacks_pods
-    return Siblings(alike_count, are_all=stands_for_all)
+    return Siblings(alike_count, are_all_pending_pods=stands_for_all)
 
 
 def sort_template_faults_first(

@@ -58,7 +58,7 @@ class Siblings(Record):
 
     count: int = 0
     """Their number, with that pod; 0 if they were not counted."""
-    are_all: bool = False
+    are_all_pending_pods: bool = False
     """Whether the workload has no other Pending pods."""
 
 
@@ -70,7 +70,7 @@ class OneObject(Record):
 
     asked: str = ""
     workload: ExplainedWorkload | None = None
-    rejected: tuple[RejectedPods, ...] = ()
+    rejected_pods: tuple[RejectedPods, ...] = ()
     node: PodOnNode | None = None
     names_queued: bool = False
     siblings: Siblings = Siblings()
@@ -86,9 +86,9 @@ class AllPods(Record, kw_only=True):
     """Whether the question named the namespace as its target, such as "ns/shop"."""
     is_empty: bool
     lacks_pods: bool
-    lacking: tuple[ExplainedWorkload, ...]
-    stuck: tuple[ExplainedWorkload, ...]
-    rejected: tuple[RejectedPods, ...]
+    workloads_lacking_pods: tuple[ExplainedWorkload, ...]
+    stuck_workloads: tuple[ExplainedWorkload, ...]
+    rejected_pods: tuple[RejectedPods, ...]
     dead_nodes: DeadNodes | None
     crashing: tuple[str, ...]
     held_nodes: tuple[HeldNode, ...]
@@ -142,7 +142,7 @@ class WhyParts(Record):
     @property
     def has_faulty_workload(self) -> bool:
         if isinstance(self.target, AllPods):
-            return bool(self.target.lacking or self.target.stuck)
+            return bool(self.target.workloads_lacking_pods or self.target.stuck_workloads)
         return self.target.workload is not None and self.target.workload.is_fault
 
     @property
@@ -171,7 +171,7 @@ def why_report(
         version_assumed=parts.groups.version_assumed,
         explanations=parts.explanations,
         asked=target.asked,
-        rejected=target.rejected,
+        rejected=target.rejected_pods,
         admissions=parts.kueue.admissions,
         gated=parts.kueue.gated,
         also_reported=(full_answer or parts).also_reported,
@@ -188,15 +188,15 @@ def why_report(
             node=target.node,
             names_queued=target.names_queued,
             alike_count=target.siblings.count,
-            stands_for_workload=target.siblings.are_all,
+            stands_for_workload=target.siblings.are_all_pending_pods,
             on_cron_job=target.on_cron_job,
         )
     return build(
         all_namespaces=target.all_namespaces,
         is_empty=target.is_empty,
         lacks_pods=target.lacks_pods,
-        lacking=target.lacking,
-        stuck=target.stuck,
+        lacking=target.workloads_lacking_pods,
+        stuck=target.stuck_workloads,
         dead_nodes=target.dead_nodes,
         crashing=target.crashing,
         held_nodes=target.held_nodes,

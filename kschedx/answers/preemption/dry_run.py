@@ -33,11 +33,11 @@ def dry_run_of(attempt: Attempt, trials: PriorityTrials) -> PreemptionDryRun:
     snapshot = trials.replay.snapshot
     preemption = attempt.preemption
     # `preemption` is None if the attempt did not get that far. An empty result then stands in.
-    dry_run = preemption or Preemption(eligible=True, undecided_by=attempt.may_reject)
+    dry_run = preemption or Preemption(eligible=True, unchecked_rules=attempt.unmodelled_filters)
     # The plugin result that stops the pod before any node is checked, at PreEnqueue or PreFilter.
-    rejection = attempt.held if preemption is None else attempt.prefilter
+    rejection = attempt.pre_enqueue_rejection if preemption is None else attempt.prefilter_rejection
     ranked = [
-        RankedCandidate.of(candidate, chosen=candidate.node in dry_run.best)
+        RankedCandidate.of(candidate, chosen=candidate.node in dry_run.best_nodes)
         for candidate in dry_run.candidates.values()
     ]
     # A higher rank is better, so the best candidate comes first.
@@ -48,14 +48,16 @@ def dry_run_of(attempt: Attempt, trials: PriorityTrials) -> PreemptionDryRun:
         shortlist = Shortlist(dry_run.max_candidates, len(dry_run.tried_nodes), names)
     not_helpful: tuple[RejectedNodes, ...] = ()
     if rejection is None:
-        traces = (attempt.traces[name] for name in dry_run.not_helpful if name in attempt.traces)
+        traces = (
+            attempt.traces[name] for name in dry_run.unresolvable_nodes if name in attempt.traces
+        )
         not_helpful = group_nodes_by_causes(traces)
     evidence = Evidence(attempt, trials.cluster)
     usable = evidence.funnel.remaining_nodes
     workload = top_workload(pod, snapshot)
     is_about_pod_alone = pod.spec.node_name or workload.kind == Pod.kind_name
     # An in-place resize that waits for room may evict pods too, which the dry run does not cover.
-    resize = ("its deferred resize",) if resize_may_evict(pod, trials.setup.server) else ()
+    resize = ("its deferred resize",) if resize_may_evict(pod, trials.setup.server_release) else ()
     # The real scheduler's last message is about a pod that waits in the unchanged cluster.
     is_real = not (pod.spec.node_name or snapshot.has_what_if_changes)
     return PreemptionDryRun(
@@ -63,7 +65,7 @@ def dry_run_of(attempt: Attempt, trials: PriorityTrials) -> PreemptionDryRun:
         version_assumed=trials.setup.version_assumed,
         pod=PodReference.of(attempt.pod.pod),
         node_count=attempt.node_count,
-        winners=attempt.winners,
+        winners=attempt.best_nodes,
         held=causes_of([rejection]) if rejection is not None else (),
         unchecked=unchecked_causes(attempt) if preemption is None else (),
         not_modelled=trials.replay.scheduler.not_modelled(attempt.pod),
@@ -78,23 +80,23 @@ def dry_run_of(attempt: Attempt, trials: PriorityTrials) -> PreemptionDryRun:
         ineligible_cause=dry_run.ineligible_cause,
         tried=dry_run.tried_nodes,
         not_helpful=not_helpful,
-        nothing_to_evict=dry_run.no_victims,
-        still_rejected=group_nodes_by_causes(dry_run.still_rejected.values()),
+        nothing_to_evict=dry_run.nodes_without_victims,
+        still_rejected=group_nodes_by_causes(dry_run.still_rejecting_nodes.values()),
         candidates=tuple(ranked),
-        nominated=dry_run.best,
-        decided_by=dry_run.decided_by,
+        nominated=dry_run.best_nodes,
+        decided_by=dry_run.deciding_criterion,
         evicted=tuple(trials.victims(attempt)),
         shortlist=shortlist,
-        budgets_read=snapshot.read(PodDisruptionBudget),
-        undecided_by=(*dry_run.undecided_by, *resize),
+        budgets_read=snapshot.was_read(PodDisruptionBudget),
+        undecided_by=(*dry_run.unchecked_rules, *resize),
         workload=None if is_about_pod_alone else workload,
         on_node=pod.spec.node_name,
-        may_lack_blocking_pods=bool(attempt.winners)
+        may_lack_blocking_pods=bool(attempt.best_nodes)
         and is_real
         and may_lack_blocking_pods(Evidence(trials.attempt(None), trials.cluster)),
-        usable=usable,
-        too_small=_resources_too_small(evidence, dry_run.no_victims),
-        place=evidence.target_pools.describe_nodes(usable),
+        usable_nodes=usable,
+        too_small_resources=_resources_too_small(evidence, dry_run.nodes_without_victims),
+        usable_nodes_text=evidence.target_pools.describe_nodes(usable),
     )
 
 

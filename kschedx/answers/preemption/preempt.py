@@ -147,7 +147,7 @@ def _preempt_for_target(
         from kschedx.answers.question.live_use import with_metrics_near
 
         snapshot, setup = with_metrics_near([pod], snapshot, setup)
-    trials = PriorityTrials(pod, AllReplays(snapshot, setup).of(pod), setup)
+    trials = PriorityTrials(pod, AllReplays(snapshot, setup).for_pod(pod), setup)
     return _preempt_for_pod(trials, question, (*setup.doubt_rows(snapshot), *notes))
 
 
@@ -161,7 +161,7 @@ def _preempt_for_running_workload(
     pod = next((pod for pod in pods if not pod.terminal), pods[0])
     assumed = _assumed_priority(question, pod, snapshot)
     if assumed is not None and assumed.class_name == pod.spec.priority_class_name:
-        rows.append(Row(Label.NOTE, f"it has {assumed.class_words} already"))
+        rows.append(Row(Label.NOTE, f"it has {assumed.class_text} already"))
         assumed = None
     reference = PodReference(workload.namespace, workload.name)
     # No pod waits, so this dry run has only the facts about the question.
@@ -171,7 +171,7 @@ def _preempt_for_running_workload(
         pod=replace(reference, priority=assumed.priority) if assumed else reference,
         node_count=len(snapshot.all(Node)),
         workload=ObjectName.of(workload),
-        budgets_read=assumed is None or snapshot.read(PodDisruptionBudget),
+        budgets_read=assumed is None or snapshot.was_read(PodDisruptionBudget),
     )
     build = partial(PreemptReport, **asdict(dry_run), recorded_victims=recorded)
     if assumed is None:
@@ -179,10 +179,10 @@ def _preempt_for_running_workload(
 
     build = partial(build, priority_class=assumed.priority_class, is_class_assumed=True)
     reported_rows = tuple(row for row in rows if row.label is Label.REPORTED)
-    replay = AllReplays(snapshot, setup).of(pod)
-    if replay.outcomes is None or not isinstance(workload, Rollable):
+    replay = AllReplays(snapshot, setup).for_pod(pod)
+    if replay.outcome_simulator is None or not isinstance(workload, Rollable):
         return build(rows=reported_rows)
-    outcome = replay.outcomes.simulate((assumed,), pod)
+    outcome = replay.outcome_simulator.outcome_without_work_limit((assumed,), pod)
     left_short = workloads_left_short(outcome.effects, Problem(cluster=replay.cluster))
     victims = describe_victims(outcome, dry_run, None, FixScope(replay.cluster, pod.namespace, pod))
     return build(
@@ -206,17 +206,19 @@ def _preempt_for_pod(
     own = result.at_priority
     dry_run = own.dry_run
 
-    # Find what `why` says about the pod. An attempt has `winners` if the pod fits without
+    # Find what `why` says about the pod. An attempt has `best_nodes` if the pod fits without
     # evictions.
     fits_already = (
-        attempt.winners and assumed is None and dry_run.gets_node and not own.helps_only_some
+        attempt.best_nodes and assumed is None and dry_run.gets_node and not own.helps_only_some
     )
     with_fixes = question.with_fixes and not (pod.spec.node_name or fits_already)
     investigation = _investigate(attempt, trials, with_fixes=with_fixes)
     described = describe(investigation)
     diagnosis = described.explanation(described.alone).diagnosis
-    shown_diagnosis = diagnosis if not attempt.winners or dry_run.may_lack_blocking_pods else None
-    shows_outlook = not (assumed or attempt.winners or dry_run.on_node)
+    shown_diagnosis = (
+        diagnosis if not attempt.best_nodes or dry_run.may_lack_blocking_pods else None
+    )
+    shows_outlook = not (assumed or attempt.best_nodes or dry_run.on_node)
 
     outcome = result.outcome_of_evictions
     problem = Problem(cluster=trials.cluster, culprit=investigation.culprit)
@@ -239,15 +241,15 @@ def _preempt_for_pod(
         partner=result.partner,
         obstacle_is_diagnosis=result.obstacle_is_diagnosis,
         outcome_of_evictions=outcome,
-        left_short=tuple(left_short),
+        bystander_effects=tuple(left_short),
         diagnosis=shown_diagnosis.reason if shown_diagnosis else "",
-        changes=shown_diagnosis.changes if shown_diagnosis else (),
+        changes=shown_diagnosis.culprit_changes if shown_diagnosis else (),
         outlook=diagnosis.outlook if shows_outlook else (),
         victim_table=victims.table,
         victim_rows=victims.table_as_rows,
         rows=in_label_order(rows),
     )
-    if not with_fixes or (assumed is None and investigation.recovers):
+    if not with_fixes or (assumed is None and investigation.recovers_by_itself):
         return build()
     question.on_settled(build(), Settled.OUTLOOK)
     fixes = _search_fixes(investigation, result, question, trials)
@@ -274,7 +276,7 @@ def _search_fixes(
     )
     fixes = advise(search)
     # `replays` counts the edits that were tried.
-    return fixes if fixes.items or fixes.replays or search.is_searched else Fixes()
+    return fixes if fixes.items or fixes.replays or search.can_test_edits else Fixes()
 
 
 def _check_priority(question: PreemptQuestion, snapshot: Snapshot) -> None:
@@ -328,7 +330,7 @@ def _priority_fix(
     dry_run = result.at_priority.dry_run
     higher = result.higher_priority
     if higher is not None or is_assumed:  # This priority has been tried already.
-        fix = fix.with_trial(nodes=(higher.node,) if higher else dry_run.nominated[:1])
+        fix = fix.with_trial(best_nodes=(higher.node,) if higher else dry_run.nominated[:1])
         outcome = result.outcome_of_evictions
     else:
         outcome = trials.outcome(edit)

@@ -52,7 +52,7 @@ def explanatory_rows(
     own = result.at_priority
     yield from _doubt_rows(own.dry_run, is_simulated=own.outcome is not None)
     if (running_preemption := own.nomination_under_way) is not None:
-        victims = scope.pods(victim.pod.key for victim in running_preemption.victims)
+        victims = scope.describe_pods(victim.pod.key for victim in running_preemption.victims)
         yield Row(Label.PREEMPTION, f"has already evicted {victims}")
     if result.needs_system_class:
         yield Row(Label.PREEMPTION, "possible only with a PriorityClass of the system")
@@ -81,7 +81,7 @@ def describe_victims(
         return Victims((*rows, *eviction_rows(outcome, scope, Label.PREEMPTION)))
     rows += rows_beside_victims(outcome, scope)
     if dry_run.budgets_read and not outcome.harm.may_break_budget:
-        rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_computed=True))
+        rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_from_simulation=True))
     if scope.cluster.snapshot.lacks_pods:
         rows.append(Row(Label.UNSURE, "the input lacks some pods, so others may be evicted"))
     return Victims(tuple(rows), table, tuple(victim_rows(outcome, scope)))
@@ -145,7 +145,7 @@ def _remaining_obstacle_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]
     elif outcome.may_fail:
         yield Row(Label.UNSURE, why_uncertain(outcome, scope))
     elif obstacle := what_stops_the_rest(outcome, scope):
-        yield Row(Label.THEN, obstacle, is_computed=True)
+        yield Row(Label.THEN, obstacle, is_from_simulation=True)
 
 
 def _doubt_rows(dry_run: PreemptionDryRun, *, is_simulated: bool) -> Iterator[Row]:

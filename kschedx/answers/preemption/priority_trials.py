@@ -54,7 +54,9 @@ class PriorityTrials(Record, dict=True):
     @property
     def outcomes(self) -> OutcomeSimulator | None:
         """The simulator for the pod's workload; None if the pod does not wait, or there is none."""
-        return self.replay.outcomes if self.pod.key in self.replay.cluster.waiting else None
+        return (
+            self.replay.outcome_simulator if self.pod.key in self.replay.cluster.waiting else None
+        )
 
     def priorities_above(self, attempt: Attempt, usable: Sequence[str]) -> list[RaisePriority]:
         """Return the priorities to try above that of `attempt`, the lowest first.
@@ -102,7 +104,9 @@ class PriorityTrials(Record, dict=True):
             if edit is not lowest:
                 attempt = self.attempt(edit)
             if (chosen := chosen_preemption(attempt)) is not None:
-                violated_budgets = {key for keys in chosen.violated.values() for key in keys}
+                violated_budgets = {
+                    key for keys in chosen.violated_budgets_by_victim.values() for key in keys
+                }
                 return edit, HigherPriority(
                     edit.priority_class,
                     edit.priority,
@@ -157,12 +161,12 @@ class PriorityTrials(Record, dict=True):
             replacement, cluster = cluster.with_replacement(victim.pod)
             scheduler = self.setup.scheduler_for(replacement.pod)
             placement = scheduler.attempt(replacement, cluster, every_rule=False)
-            if placement.winners:
-                cluster = scheduler.bind(replacement, cluster, placement.winners[0])
+            if placement.best_nodes:
+                cluster = scheduler.bind(replacement, cluster, placement.best_nodes[0])
             yield EvictedPod(
                 reference,
                 recreated=True,
-                nodes=placement.winners,
+                nodes=placement.best_nodes,
                 scheduler_message=placement.message,
                 lost_work_seconds=work_seconds(victim.pod, self.cluster),
             )

@@ -57,9 +57,9 @@ def _victims_of(preemptors: Sequence[Pod], snapshot: Snapshot) -> Iterator[Recor
         if event.reason != PREEMPTED:
             continue
         reported = ReportedMessage.of_event(event)
-        phrase = reported.phrase(Meaning.PREEMPTED)
+        phrase = reported.find_phrase(Meaning.PREEMPTED)
         # The first name in the event's message is that of the preemptor.
-        if phrase is None or preemptor_ids.isdisjoint(phrase.names[:1]):
+        if phrase is None or preemptor_ids.isdisjoint(phrase.object_names[:1]):
             continue
         involved = event.involved_object
         if surviving_pod := snapshot.get(Pod, f"{involved.namespace}/{involved.name}"):

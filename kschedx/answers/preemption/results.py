@@ -75,7 +75,7 @@ class PreemptionResult(Record):
     @property
     def obstacle_is_diagnosis(self) -> bool:
         """Whether evictions fail for the same reason for which the pod is Pending."""
-        too_small = self.at_priority.dry_run.too_small
+        too_small = self.at_priority.dry_run.too_small_resources
         return self.no_priority_helps and not (self.needs_system_class or self.partner or too_small)
 
 
@@ -87,7 +87,7 @@ def try_preemption(
     `assumed` gives the pod the priority of the attempt. It is None if that is the pod's own.
     """
     own = _at_priority(attempt, assumed, trials)
-    usable = own.dry_run.usable
+    usable = own.dry_run.usable_nodes
     if not own.may_need_priority:
         if assumed is None and own.helps_only_some:
             offer = trials.lowest_for_whole_workload(trials.priorities_above(attempt, usable))
@@ -115,5 +115,5 @@ def _at_priority(
     # The node that the real scheduler has nominated says nothing about another priority.
     nomination = None if assumed else nomination_of(attempt.pod, replay.cluster, replay.scheduler)
     edits = (assumed,) if assumed and assumed.class_name != pod.spec.priority_class_name else ()
-    outcome = trials.outcomes.simulate(edits, pod) if trials.outcomes else None
+    outcome = trials.outcomes.outcome_without_work_limit(edits, pod) if trials.outcomes else None
     return AtPriority(dry_run, outcome, nomination)

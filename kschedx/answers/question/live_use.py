@@ -86,7 +86,9 @@ def _with_metrics(queries: Sequence[MetricsQuery], snapshot: Snapshot, setup: Se
     """Run the queries, and return the snapshot with their PodMetrics, or marked as lacking them."""
     items = setup.read_metrics(queries) if setup.read_metrics else ()
     if items is None:  # The metrics could not be read.
-        return replace(snapshot, unread=snapshot.unread | {PodMetrics.kind_name})
+        return replace(
+            snapshot, unreadable_kinds=snapshot.unreadable_kinds | {PodMetrics.kind_name}
+        )
     if not items:
         return snapshot
     # PodMetrics that the snapshot already has come from the user's --with, and take precedence.
@@ -126,7 +128,7 @@ def _closest_nodes(pod: Pod, cluster: ClusterView, setup: Setup) -> list[str]:
     shortage = Evidence(attempt, cluster).shortage
     if shortage is None:
         return []
-    nodes = dict.fromkeys((shortage.closest_node, *shortage.near_nodes))
+    nodes = dict.fromkeys((shortage.closest_node, *shortage.nodes_lacking_only_scarcest))
     return [node for node in nodes if shortage.lacking_on(node).keys() & {CPU, MEMORY}]
 
 

@@ -74,7 +74,7 @@ class ResourcePods(Record):
             stored = snapshot.custom_resource(owner.group, owner.kind, namespace, owner.name)
             # The pause may also be that of a larger resource, which `pause_clause` then names.
             if stored is not None and stored.pause_clause == pause:
-                clause = f"it is {stored.paused_as}"
+                clause = f"it is {stored.pause_description}"
             else:
                 clause = pause
             state = replace(state, not_created=(NotCreated("paused", clause),))
@@ -105,7 +105,11 @@ class ResourcePods(Record):
 
         owner = self.owner
         kind = kind_of(f"{owner.group}/", owner.kind)
-        if kind is None or not kind.listed or not snapshot.read(Pod, self.namespace):
+        if (
+            kind is None
+            or not kind.is_read_from_cluster
+            or not snapshot.was_read(Pod, self.namespace)
+        ):
             return 0
         # A resource may have parts that are resources too, as a Kafka has KafkaNodePools.
         resources = [
@@ -134,7 +138,7 @@ def find_resource(snapshot: Snapshot, target: str, namespace: str | None) -> Res
     if (
         kind is not None
         and kind not in OPERATOR_KINDS
-        and (not kind.custom or snapshot.all(kind.type))
+        and (not kind.is_custom or snapshot.all(kind.type))
     ):
         return None
     name = path[-1]
@@ -142,7 +146,7 @@ def find_resource(snapshot: Snapshot, target: str, namespace: str | None) -> Res
     if has_namespace:
         namespace = path[0]
     spellings = [kind_word]
-    if kind is not None and kind_word.lower() in kind.short:
+    if kind is not None and kind_word.lower() in kind.short_names:
         spellings.append(kind.resource)
 
     of_kind = {
@@ -243,7 +247,7 @@ def _not_found_error(
         or None
     )
     kind_name = kind.kind if kind is not None else next(owner.kind for _, owner in of_kind)
-    if kind is not None and snapshot.read(kind.type):
+    if kind is not None and snapshot.was_read(kind.type):
         return KschedxError("no-such-workload", f"no {kind_name} {full_name}", hint=hint)
     message = f"no pod belongs to {kind_name} {full_name}, and the resource itself was not read"
     return KschedxError(

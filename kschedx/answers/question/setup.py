@@ -42,7 +42,7 @@ if TYPE_CHECKING:  # These modules are loaded only by the few commands that need
 class Setup(Record):
     """The schedulers, autoscaler settings and API server release that a command uses."""
 
-    server: Release
+    server_release: Release
     """The Kubernetes release of the API server and its controllers."""
     scheduler: Scheduler
     """The main scheduler."""
@@ -57,9 +57,9 @@ class Setup(Record):
     """The view of the cluster, if it was built while the cluster was read."""
     source: str = ""
     """What was read, such as "context prod" or "cluster.json"."""
-    effects: tuple[Effect, ...] = ()
+    what_if_effects: tuple[Effect, ...] = ()
     """What the what-if changes of --with and --without have done to workloads."""
-    replaced: Mapping[str, ObjectName] = field(default_factory=dict)
+    workload_by_stopped_pod: Mapping[str, ObjectName] = field(default_factory=dict)
     """For each pod that the what-if changes have stopped, its workload."""
     read_metrics: MetricsReader | None = None
     """The function that asks a live cluster what pods use; None if it has no metrics API."""
@@ -74,11 +74,13 @@ class Setup(Record):
     def with_pseudonyms(self, name_of: Callable[[str], str]) -> Setup:
         """Return a copy for a redacted snapshot. `name_of` gives a scheduler name's pseudonym."""
         names = tuple(
-            replace(other, name=name_of(other.name)) for other in self.request.other_names
+            replace(other, name=name_of(other.name)) for other in self.request.other_kube_schedulers
         )
-        if names == self.request.other_names:
+        if names == self.request.other_kube_schedulers:
             return self
-        return set_up(replace(self.request, other_names=names), self.server.version)
+        return set_up(
+            replace(self.request, other_kube_schedulers=names), self.server_release.version
+        )
 
     @property
     def configured_texts(self) -> frozenset[str]:
@@ -100,7 +102,7 @@ class Setup(Record):
         If --with or --without has already cost a workload pods, a note says that too.
         """
         rows = [*(Row(Label.UNSURE, text) for text in snapshot.warnings), *self.version_rows]
-        if self.effects and (loss := loss_clause(self.effects)):
+        if self.what_if_effects and (loss := loss_clause(self.what_if_effects)):
             rows.append(Row(Label.NOTE, f"even before that, with your changes, {loss}"))
         return tuple(rows)
 
@@ -139,7 +141,7 @@ def set_up(
     release = release_of(request, stated)
     scheduler, others = make_schedulers(request, release)
     return Setup(
-        server=release,
+        server_release=release,
         scheduler=scheduler,
         other_schedulers=others,
         version_assumed=engine.follows_cluster and request.version is None and stated is None,
@@ -169,7 +171,7 @@ def control_plane_of(setup: Setup, snapshot: Snapshot) -> ControlPlane:
     """Create the control plane for simulations from the schedulers and settings of a Setup."""
     autoscaling = autoscaling_of(snapshot, setup.scheduler, setup.autoscaler)
     return control_plane(
-        setup.scheduler, setup.server, snapshot, autoscaling, setup.other_schedulers
+        setup.scheduler, setup.server_release, snapshot, autoscaling, setup.other_schedulers
     )
 
 
@@ -196,7 +198,9 @@ def kube_based_scheduler_names(snapshot: Snapshot) -> Iterator[KubeBasedName]:
             product = UNKNOWN_SCHEDULER
         if isinstance(product, KubeBased):
             is_built_in = product.node_label in node_labels
-            yield KubeBasedName(name, product, runs=is_built_in or any(map(_was_tried, pods)))
+            yield KubeBasedName(
+                name, product, is_known_to_run=is_built_in or any(map(_was_tried, pods))
+            )
 
 
 def _was_tried(pod: Pod) -> bool:

@@ -132,7 +132,7 @@ def means_all_pods(snapshot: Snapshot, target: str, namespace: str | None) -> bo
 
 def _list_accepted_kinds(more_kinds: Sequence[str]) -> str:
     """Return the words for the built-in workload kinds and `more_kinds`, as "a, b and c"."""
-    words = [word for word in WORKLOAD_WORDS if not parse_kind(word).custom]
+    words = [word for word in WORKLOAD_WORDS if not parse_kind(word).is_custom]
     words.extend(more_kinds)
     return f"{', '.join(words[:-1])} and {words[-1]}"
 
@@ -145,7 +145,7 @@ def may_name_volcano_group(snapshot: Snapshot, target: str | None) -> bool:
     kind = find_kind((target or "").partition("/")[0])
     # These classes are imported on first use. `if_loaded` avoids triggering that import.
     has_group_objects = any(snapshot.all(group_kind.if_loaded) for group_kind in GROUP_KINDS)
-    return has_group_objects or (kind is not None and kind.source in GROUP_KINDS)
+    return has_group_objects or (kind is not None and kind.type_or_deferred in GROUP_KINDS)
 
 
 def kind_named_in_target(snapshot: Snapshot, target: str, namespace: str | None) -> Kind | None:
@@ -164,7 +164,7 @@ def kind_named_in_target(snapshot: Snapshot, target: str, namespace: str | None)
     may_be_namespace = "/" not in name and namespace in (None, prefix)
     if not may_be_namespace:
         return kind
-    objects = snapshot.all(kind.type).values() if kind.source in _TARGET_KINDS else ()
+    objects = snapshot.all(kind.type).values() if kind.type_or_deferred in _TARGET_KINDS else ()
     if any(item.name == name for item in objects):
         return kind
     pods = snapshot.all(Pod)
@@ -186,7 +186,9 @@ def _choose_kind_among_api_groups(
     """
     key_namespace, _, name = key.rpartition("/")
     namesakes = (
-        other for other in ALL if other.kind == kind.name and other.source in _TARGET_KINDS
+        other
+        for other in ALL
+        if other.kind == kind.name and other.type_or_deferred in _TARGET_KINDS
     )
     for candidate in (kind, *namesakes):
         objects = snapshot.all(candidate.type).values()
@@ -422,7 +424,7 @@ def find_object_by_name(
         return _only_match(matches, "ambiguous-workload", f"{noun}s")
     similar = [full_name(item) for item in _find_similar_objects(name, items, namespace)]
     place = f"{namespace}/" if namespace is not None else ""
-    if kind.name in snapshot.unread:
+    if kind.name in snapshot.unreadable_kinds:
         problem = (
             f"{noun} {place}{name} is not known: listing {kind.plural} has failed or is forbidden"
         )
@@ -467,7 +469,7 @@ def _no_similar_name_hint(snapshot: Snapshot, kind: Kind, noun: str, count: int)
     """Return the hint for a name that resembles none of the `count` objects of its kind."""
     if count:
         return f"no similar name among {format_count(count, noun)}"
-    if snapshot.read(kind.type):
+    if snapshot.was_read(kind.type):
         return f"found no {noun}s"
     # `kind.resource` comes from kschedx's table of kinds, so it needs no quoting for the shell.
     return (

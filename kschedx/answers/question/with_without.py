@@ -75,14 +75,14 @@ def simulate_controller_reactions(
     `snapshot` already contains the changed objects. The returned `Setup` also records how the
     changes affect each workload. If they cannot be simulated, the snapshot only gets a warning.
     """
-    has_unknown_fields = bool(snapshot.unknown)
+    has_unknown_fields = bool(snapshot.unknown_fields)
     if has_unknown_fields or Ability.SIMULATE not in setup.scheduler.abilities:
         return _warn_not_simulated(snapshot), setup
 
     # Bring both versions into the form in which the API server would store them.
     pairs: list[OldAndNew] = []
     for old, new in versions:
-        stored_old = apply_defaults(old, setup.server) if old else None
+        stored_old = apply_defaults(old, setup.server_release) if old else None
         stored_new = snapshot.get(type(new), key_of(new)) if new else None
         pairs.append((stored_old, stored_new))
 
@@ -106,7 +106,9 @@ def simulate_controller_reactions(
     replaced = {pod.key: top_workload(pod, start) for pod in deleted if pod.metadata.controller}
     # The effects depend on timing, so try further orders of events.
     sampled = sample_effects([result.effects], lambda order: simulate(order).effects, result)
-    return end, replace(setup, known_cluster=None, effects=sampled.effects, replaced=replaced)
+    return end, replace(
+        setup, known_cluster=None, what_if_effects=sampled.effects, workload_by_stopped_pod=replaced
+    )
 
 
 def _remove_gates(snapshot: Snapshot, original_pods: Iterable[Pod]) -> Snapshot:

@@ -104,7 +104,13 @@ def find_maximum(
 
     Raises KschedxError for invalid input, such as an unknown container.
     """
-    rollout_only = replace(options, fixes=False, undo=False, new_pods=False, looks_ahead=False)
+    rollout_only = replace(
+        options,
+        with_fixes=False,
+        simulates_rollback=False,
+        tests_arriving_pods=False,
+        looks_ahead=False,
+    )
     return _Search(snapshot, question, setup, rollout_only).report()
 
 
@@ -150,7 +156,7 @@ def _guesses_from_quota(run: SimulatedRollout, resource: str, steps: int) -> Ite
         for old_pod_usage in (min(usage_of_pods, default=0), 0):
             pod_count = max(run.rollout.versions[0].desired_pods, 1)
             quota_per_pod = (quota_for_workload - old_pod_usage) // pod_count
-            yield steps + (quota_per_pod - refusal.need) // smallest_amount(resource)
+            yield steps + (quota_per_pod - refusal.requested_amount) // smallest_amount(resource)
 
 
 class _Search(Record, dict=True):
@@ -248,7 +254,9 @@ class _Search(Record, dict=True):
             completes = run.complete and run.world.settled and not run.world.not_checked
             # If a scaling fails, the number of pods that it reached is the likely maximum.
             guesses = (
-                (run.updated,) if self._is_scaling else _guesses_from_quota(run, resource, steps)
+                (run.updated_available_count,)
+                if self._is_scaling
+                else _guesses_from_quota(run, resource, steps)
             )
             self._probes[steps] = _Probe(completes, _evicts(run.result.effects), tuple(guesses))
         return self._probes[steps]
@@ -270,7 +278,7 @@ class _Search(Record, dict=True):
             return self._current
         # Admission, such as a LimitRange, may give a request to a container that states none.
         resource = self.question.resource
-        pod = next_pod_of(self.question.item, Admission(self.snapshot, self.setup.server))
+        pod = next_pod_of(self.question.item, Admission(self.snapshot, self.setup.server_release))
         request = sum(
             scheduler_amount(resource, container.resources.requests.get(resource, 0))
             for container in pod.spec.containers
@@ -399,7 +407,7 @@ class _Search(Record, dict=True):
         )
         # A ceiling that is the API server's own limit is a true maximum.
         may_be_higher = (reached_ceiling and completing != self._server_limit) or is_next_unknown
-        shows_table = best and not assessment.table(best.effects).is_detail
+        shows_table = best and not assessment.effect_table(best.effects).is_detail
         return MaximumReport(
             scheduler=self.setup.scheduler.name,
             version_assumed=self.setup.version_assumed,
@@ -470,7 +478,7 @@ class _Search(Record, dict=True):
                 yield Row(
                     Label.WHY,
                     f"with {self._with_unit(limit.failing)}, {limit.reason}",
-                    is_computed=True,
+                    is_from_simulation=True,
                 )
         if steps == self._server_limit:
             yield Row(

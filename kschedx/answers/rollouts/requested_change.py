@@ -54,7 +54,7 @@ class RequestedChange(Record):
     requests: Sequence[tuple[str, Mapping[str, str]]] = ()
     """New resource requests as (container, requests) pairs."""
     replicas: int | None = None
-    to: ManifestChange | None = None
+    manifest_change: ManifestChange | None = None
     """The new manifests from --to, and the previous manifests from --base."""
     limits: Sequence[tuple[str, Mapping[str, str]]] = ()
     """New resource limits as (container, limits) pairs."""
@@ -82,7 +82,11 @@ def apply_edits_or_restart(item: Rollable, change: RequestedChange, snapshot: Sn
     if not change.has_edits:
         return default_change(item, snapshot)
     edited = apply_requested_change(item, change, snapshot)
-    if change.edits_pods or item.not_simulated or is_under_way(item.with_partition(0), snapshot):
+    if (
+        change.edits_pods
+        or item.not_simulated_reason
+        or is_under_way(item.with_partition(0), snapshot)
+    ):
         return edited
     return default_change(edited, snapshot)
 
@@ -92,7 +96,7 @@ def apply_requested_change(item: Rollable, change: RequestedChange, snapshot: Sn
 
     Raises KschedxError for a change that does not apply to the workload.
     """
-    if item.not_simulated:
+    if item.not_simulated_reason:
         # The answer will say that the workload is not simulated. It may have no template to change.
         return item
     for _, amounts in (*change.requests, *change.limits):
@@ -109,7 +113,7 @@ def apply_requested_change(item: Rollable, change: RequestedChange, snapshot: Sn
         # An operator may reject the new requests in its webhook, or raise the limits to match them.
         if refusal := refused_request(resource):
             refusals.append(refusal)
-        if resource.additions.raises_limits:
+        if resource.operator_additions.raises_limits:
             item = item.with_each_template(_raise_limits)
     if refusals:
         message = f"{ObjectName.of(item)}: {refusal_message(refusals[0])}"
@@ -161,7 +165,7 @@ def _build_changed_resource(item: NamedPods, snapshot: Snapshot) -> ResourcePart
     main = next((container for container in containers if container.name == item.container), None)
     if (
         group_and_kind not in COMPARED_OPERATORS
-        or OWNER_KINDS[group_and_kind].parts
+        or OWNER_KINDS[group_and_kind].part_paths
         or main is None
     ):
         return None

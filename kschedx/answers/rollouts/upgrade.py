@@ -80,7 +80,7 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
     timing: Timing = field(default_factory=Timing)
     never_ready: bool = False
     """Whether to assume that the new pods never become Ready."""
-    also: tuple[Workload, ...] = ()
+    other_workloads: tuple[Workload, ...] = ()
     """The workloads that are applied at the same time as the simulated workload.
 
     They are applied in the order of this list. The list may include the simulated workload itself.
@@ -95,7 +95,7 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
     """The function that finds the rollouts to report as "not checked", despite their simulation."""
     shown_name: ObjectName | None = None
     """The name to report the workload under, such as an operator's resource; None for its own."""
-    fixes: bool = True
+    with_fixes: bool = True
     """Whether to search for fixes."""
     all_fixes: bool = True
     """Whether to search also for the fixes that the default text output does not show."""
@@ -131,7 +131,9 @@ def simulate_upgrade(
 
     def assess_in(cluster: Snapshot) -> ChangeResult:
         plane = control_plane or control_plane_of(setup, cluster)
-        _require_workload(plane.initial_state(cluster).store.workloads, steps[0], options.also)
+        _require_workload(
+            plane.initial_state(cluster).store.workloads, steps[0], options.other_workloads
+        )
         rollout = Rollout(
             plane,
             cluster,
@@ -139,7 +141,7 @@ def simulate_upgrade(
             options.timing,
             never_ready=options.never_ready,
             recovery=Recovery.FULL,
-            also=options.also,
+            other_workloads=options.other_workloads,
             deletes_old_pods=True,
         )
         return assess(rollout, replace(options, lists_obstacles=True))
@@ -153,11 +155,11 @@ def simulate_upgrade(
     )
     reporter = RolloutReporter(result, setup, options)
     report = reporter.report()
-    if not options.fixes:
+    if not options.with_fixes:
         return report
     # If the rollout may stop, the search for fixes can add rows, so only the verdict is final.
-    outcome = result.rollout.outcome
-    may_add_rows = outcome.finding or outcome is RolloutOutcome.HELD
+    outcome = result.worst_rollout.outcome
+    may_add_rows = outcome.is_problem or outcome is RolloutOutcome.HELD
     options.on_settled(report, Settled.VERDICT if may_add_rows else Settled.ROWS)
     fixes = search_change_fixes(result, wants_all=options.all_fixes)
     fixes = fixes.with_diffs_of(manifests_in(options.writes))
@@ -178,62 +180,62 @@ class RolloutReporter(Record, dict=True):
     def report(self, fixes: ChangeFixes | None = None) -> RolloutReport:
         """Return the report. `fixes` is None if they have not been searched for."""
         result = self.result
-        analysis = result.rollout
-        simulated = analysis.worst
+        analysis = result.worst_rollout
+        simulated = analysis.worst_run
         old_workload = analysis.stored
         scheduler = analysis.scheduler
         # These are the fixes for getting stuck, which the report says more about than about others.
-        against_deadlock = fixes if analysis.outcome.finding else None
+        against_deadlock = fixes if analysis.outcome.is_problem else None
         why_uncertain = self._why_uncertain
         return RolloutReport(
             assessment=self._assessment,
             prediction=analysis.prediction(result.effects),
             cause=why_uncertain.cause if why_uncertain else rollout_cause(result),
             symptom="" if why_uncertain else result.summaries[simulated.owner].symptom,
-            rows=self._rows_with(fixes.later_obstacle if fixes else None),
+            rows=self._rows_with(fixes.later_obstacle_row if fixes else None),
             outlook="" if why_uncertain else self._outlook,
             is_ok_but_for_doubts=result.is_ok_but_for_doubts,
             effects=rollout_effects(result),
-            under_way=analysis.is_under_way,
+            is_under_way=analysis.is_under_way,
             needs_recovery=analysis.needs_recovery,
-            waits_outside=analysis.waits_outside,
+            has_unsimulated_wait=analysis.has_unsimulated_wait,
             key_events=() if why_uncertain else self._key_events,
             workload=self._shown_name,
             change=differences(old_workload, simulated.item) if old_workload else ("new",),
-            replicas=simulated.wanted,
+            replicas=simulated.desired_count,
             strategy=simulated.item.strategy_summary,
-            controller_basis=simulated.controller.basis,
+            controller_basis=simulated.controller.model_basis,
             written_from_source=simulated.controller.untested_features,
             scheduler=scheduler.name,
             version_assumed=self.setup.version_assumed and scheduler is self.setup.scheduler,
             outcome=RolloutOutcome.NOT_CHECKED if why_uncertain else analysis.outcome,
             worst=self._worst_run,
             best=self._best_run,
-            search=result.search,
-            new_pod=analysis.new_pod,
+            search=result.order_search,
+            new_pod=analysis.blocking_new_pod,
             new_pods=analysis.arrivals,
-            long_grace=any(assumption_on_grace_period(simulated)),
+            assumes_long_grace_period=any(assumption_on_grace_period(simulated)),
             assumptions=self._assumptions,
             not_checked=self.options.not_checked,
             fixes=fixes.items if fixes else (),
             rejected_fixes=fixes.rejected if fixes else (),
             with_fixes=_runs_with_fixes(analysis, fixes) if fixes else (),
-            searched=against_deadlock is not None,
-            check=_check_without_fix(analysis, against_deadlock) if against_deadlock else (),
-            already_pending=_already_pending_pod(analysis) if against_deadlock else "",
+            searched_for_fixes=against_deadlock is not None,
+            check_rows=_check_without_fix(analysis, against_deadlock) if against_deadlock else (),
+            already_pending_pod=_already_pending_pod(analysis) if against_deadlock else "",
             avoid=against_deadlock.avoid if against_deadlock else (),
-            failed_edits=against_deadlock.failed if against_deadlock else (),
+            failed_edits=against_deadlock.failed_edits if against_deadlock else (),
             policies=self._compare_policies() if against_deadlock else (),
         )
 
     @property
     def _shown_name(self) -> ObjectName:
-        return self.options.shown_name or ObjectName.of(self.result.rollout.worst.item)
+        return self.options.shown_name or ObjectName.of(self.result.worst_rollout.worst_run.item)
 
     @cached_property
     def _why_uncertain(self) -> Summary | None:
         """The reason why the simulated outcome cannot be trusted; None if it can."""
-        reasons = self.options.find_uncertain({self._shown_name: self.result.rollout.outcome})
+        reasons = self.options.find_uncertain({self._shown_name: self.result.worst_rollout.outcome})
         return reasons.get(self._shown_name)
 
     @cached_property
@@ -248,11 +250,11 @@ class RolloutReporter(Record, dict=True):
         if not self.options.not_checked:
             return self._assessment_of_rollout
         unchecked = Assessment(doubts=doubts_on_unchecked_objects(self.options.not_checked))
-        return Assessment.across([self._assessment_of_rollout, unchecked])
+        return Assessment.combine([self._assessment_of_rollout, unchecked])
 
     @cached_property
     def _simulated_rows(self) -> tuple[Row, ...]:
-        snapshot = self.result.rollout.worst.rollout.snapshot
+        snapshot = self.result.worst_rollout.worst_run.rollout.snapshot
         rows = shared_rows(self.options, snapshot, self.setup)
         return card_rows_with_grace_periods(self.result, *rows)
 
@@ -274,8 +276,10 @@ class RolloutReporter(Record, dict=True):
 
     @cached_property
     def _key_events(self) -> tuple[KeyEvent, ...]:
-        analysis = self.result.rollout
-        cause = DeadlockCause(analysis.worst, self.result.described_rollout, analysis.new_pod)
+        analysis = self.result.worst_rollout
+        cause = DeadlockCause(
+            analysis.worst_run, self.result.described_rollout, analysis.blocking_new_pod
+        )
         return cause.key_events()
 
     @property
@@ -288,18 +292,18 @@ class RolloutReporter(Record, dict=True):
 
     @cached_property
     def _best_run(self) -> RolloutRun | None:
-        analysis = self.result.rollout
-        return describe(analysis.best) if analysis.differs_between_runs else None
+        analysis = self.result.worst_rollout
+        return describe(analysis.best_run) if analysis.differs_between_runs else None
 
     @cached_property
     def _assumptions(self) -> tuple[str, ...]:
-        return tuple(_describe_assumptions(self.result.rollout, self.setup, self.options))
+        return tuple(_describe_assumptions(self.result.worst_rollout, self.setup, self.options))
 
     def _compare_policies(self) -> tuple[PolicyOutcome, ...]:
         """Return the outcome with each hypothetical scheduler, if that is wanted and can differ."""
-        analysis = self.result.rollout
+        analysis = self.result.worst_rollout
         is_wanted = self.options.policies and self.options.all_fixes
-        uses_main_scheduler = analysis.scheduler is analysis.worst.world.scheduler
+        uses_main_scheduler = analysis.scheduler is analysis.worst_run.world.scheduler
         if is_wanted and uses_main_scheduler and not analysis.needs_recovery:
             return compare_policies(analysis)
         return ()
@@ -308,13 +312,15 @@ class RolloutReporter(Record, dict=True):
 def _runs_with_fixes(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[RolloutRun, ...]:
     """Return the course of the rollout with each fix."""
     # This run stands in for the fixes that have no simulation of their own.
-    default_run = describe(analysis.after_wait) if analysis.waits_outside else analysis.run
-    return tuple(fixes.runs.get(fix.edits, default_run) for fix in fixes.items)
+    default_run = (
+        describe(analysis.after_wait) if analysis.has_unsimulated_wait else analysis.run_report
+    )
+    return tuple(fixes.runs_by_edits.get(fix.edits, default_run) for fix in fixes.items)
 
 
 def _check_without_fix(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[Row, ...]:
     """Return the rows with a command that lets the user investigate, if there is no fix."""
-    get_arguments = ("pods", "-n", analysis.worst.item.namespace, "-o", "wide")
+    get_arguments = ("pods", "-n", analysis.worst_run.item.namespace, "-o", "wide")
     check = checks.get(
         *get_arguments, look_for="the nodes of the old pods, and any that is not Ready"
     )
@@ -326,7 +332,7 @@ def _already_pending_pod(analysis: RolloutAnalysis) -> str:
 
     The result is empty if there is none, or if the rollout does not end with a pod without a node.
     """
-    if all(pod.node for pod in analysis.worst.not_ready):
+    if all(pod.node for pod in analysis.worst_run.unavailable_pods):
         return ""
     cluster = analysis.cluster
     current_pods = pods_of(cluster.snapshot, analysis.stored or analysis.first_version)
@@ -342,7 +348,7 @@ def _describe_assumptions(
     analysis: RolloutAnalysis, setup: Setup, options: UpgradeOptions
 ) -> Iterator[str]:
     """Yield a sentence for each assumption that the simulation has made."""
-    simulated = analysis.worst
+    simulated = analysis.worst_run
     yield describe_timing(options.timing)
     if simulated.world.autoscaling is not None:
         node_start = format_duration(setup.autoscaler.node_start_seconds)
@@ -373,6 +379,6 @@ def describe_timing(timing: Timing) -> str:
     if timing.stop_seconds is not None:
         stop = f"{float(timing.stop_seconds):.12g}s"
     return (
-        f"deleted pods stop after {stop} and are removed {float(timing.gone_seconds):.12g}s later; "
+        f"deleted pods stop after {stop} and are removed {float(timing.removal_seconds):.12g}s later; "
         f"new pods are Ready {float(timing.start_seconds):.12g}s after they get a node"
     )

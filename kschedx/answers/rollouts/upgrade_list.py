@@ -98,12 +98,12 @@ def simulate_all(
 
     Raises KschedxError if no workloads were read.
     """
-    options = replace(options, fixes=False, undo=False, with_outlook=False)
+    options = replace(options, with_fixes=False, simulates_rollback=False, with_outlook=False)
     control_plane = control_plane_of(setup, snapshot)
     state = control_plane.initial_state(snapshot)
     cluster = state.cluster
     # These are pods that other workloads may create, and that would take the room a rollout frees.
-    competing_pods = extra_pods(control_plane, snapshot) if options.new_pods else {}
+    competing_pods = extra_pods(control_plane, snapshot) if options.tests_arriving_pods else {}
     capacity_proof = CapacityProof(control_plane, snapshot, competing_pods)
     workloads = _find_restartable_workloads(state, namespace)
     unread_owners = sorted(unread_workloads(snapshot))
@@ -112,7 +112,7 @@ def simulate_all(
     not_checked = _find_unchecked_workloads(state, workloads, unread_owners, namespace)
     has_custom_resources = any(reason != _NOT_IN_INPUT for reason in not_checked.values())
     has_workloads = workloads or has_custom_resources
-    if not has_workloads and not any(snapshot.read(kind) for kind in ROLLED_OUT):
+    if not has_workloads and not any(snapshot.was_read(kind) for kind in ROLLED_OUT):
         raise KschedxError(
             "no-workloads",
             "found no workload with rollouts",
@@ -131,7 +131,7 @@ def simulate_all(
             if not options.never_ready and _is_safe_without_simulation(workload, capacity_proof):
                 name = ObjectName.of(workload)
                 summary = RolloutSummary(name, RolloutOutcome.COMPLETES, proved=True)
-                basis = CONTROLLERS[type(workload)].value.basis
+                basis = CONTROLLERS[type(workload)].value.model_basis
                 summaries.append(replace(summary, controller_basis=basis))
             else:
                 changed = default_change(workload, snapshot)
@@ -144,14 +144,14 @@ def simulate_all(
     summaries_by_part = options.parallel_map(simulate_part, parts, on_progress)
     on_progress("workloads", len(workloads), len(workloads))
     rollouts = [summary for summaries in summaries_by_part for summary in summaries]
-    stuck_names = {summary.workload for summary in rollouts if summary.outcome.finding}
+    stuck_names = {summary.workload for summary in rollouts if summary.outcome.is_problem}
     stuck = [workload for workload in workloads if ObjectName.of(workload) in stuck_names]
     _sort_worst_first(rollouts)
 
     def count_helped(new_node: AddNode, on_progress: OnProgress) -> int:
         """Return how many of the stuck rollouts are no longer stuck if `new_node` is added."""
         larger_cluster = new_node.apply_to_cluster(cluster)
-        worst_case = replace(options, order="worst")
+        worst_case = replace(options, event_order="worst")
         separate_plane = control_plane.with_separate_caches()
         reports = (
             simulate_upgrade(
@@ -163,7 +163,7 @@ def simulate_all(
             )
             for workload in stuck[:_MAX_ROLLOUTS_WITH_EXTRA_NODE]
         )
-        return sum(not report.outcome.finding for report in reports)
+        return sum(not report.outcome.is_problem for report in reports)
 
     new_nodes = new_nodes_by_size(cluster)[:_MAX_NODE_SIZES] if stuck else []
     is_worth_parallel = new_nodes and len(stuck) >= _MAX_ROLLOUTS_WITH_EXTRA_NODE
@@ -181,7 +181,7 @@ def simulate_all(
                 assumption_row, _describe_health_assumptions(snapshot, workloads, rollouts, options)
             ),
             *shared_rows(options, snapshot, setup),
-            *Assessment.across([rollout.assessment for rollout in rollouts]).check_rows(),
+            *Assessment.combine([rollout.assessment for rollout in rollouts]).check_rows(),
         ),
         room={node.message: count for node, count in zip(new_nodes, helped_counts, strict=True)},
         assumptions=()
@@ -193,8 +193,8 @@ def simulate_all(
 def _is_safe_without_simulation(workload: Rollable, capacity_proof: CapacityProof) -> bool:
     """Return whether spare capacity proves that the rollout completes and keeps enough pods up."""
     return (
-        capacity_proof.proves(workload)
-        and capacity_proof.stays_up(workload)
+        capacity_proof.proves_completion(workload)
+        and capacity_proof.keeps_enough_ready(workload)
         and not capacity_proof.needs_simulation(workload)
     )
 
@@ -205,7 +205,7 @@ def _sort_worst_first(rollouts: list[RolloutSummary]) -> None:
     rollouts.sort(
         key=lambda rollout: (
             rollout.assessment.verdict.rank,
-            outcomes.index(rollout.outcome) if rollout.outcome.finding else len(outcomes),
+            outcomes.index(rollout.outcome) if rollout.outcome.is_problem else len(outcomes),
             rollout.workload.namespace,
             rollout.workload,
         )
@@ -228,7 +228,7 @@ def _find_unchecked_workloads(
     # The kinds in `other_reasons` have no API group, so strip it in order to recognize duplicates.
     duplicates = {(name.kind.partition(".")[0], name.namespace, name.name) for name in unread}
     for name in sorted(other_reasons.keys() - unread):
-        if name.parts not in duplicates:
+        if name.as_tuple not in duplicates:
             reasons[name] = other_reasons[name]
     return reasons
 
@@ -293,7 +293,7 @@ def _with_cause_of_verdict(summary: RolloutSummary, report: RolloutReport) -> Ro
     """
     risks = report.assessment.risks
     cause = summary.cause
-    if risks and not summary.outcome.finding and risks[0].code is not RiskCode.HELD:
+    if risks and not summary.outcome.is_problem and risks[0].code is not RiskCode.HELD:
         cause = risks[0].message
         if summary.outcome is RolloutOutcome.HELD and summary.cause:
             cause = f"{cause}. It is also held: {summary.cause}"
@@ -316,7 +316,7 @@ def _describe_health_assumptions(
     if options.never_ready:
         yield NEVER_READY
     # A workload has `members` if it is an operator's custom resource.
-    operated = [workload for workload in workloads if workload.members]
+    operated = [workload for workload in workloads if workload.direct_pod_owners]
     unhealthy = {ObjectName.of(item) for item in operated if has_bad_health(item, snapshot)}
     held = {rollout.workload for rollout in rollouts if rollout.outcome is RolloutOutcome.HELD}
     if recovering := sorted(map(str, unhealthy - held)):
@@ -339,8 +339,8 @@ def simulate_together(
     # The list itself says what concerns the whole change, so the single reports leave that out.
     for_one = replace(
         options,
-        fixes=False,
-        undo=False,
+        with_fixes=False,
+        simulates_rollback=False,
         with_outlook=False,
         rows=(),
         not_checked=(),
@@ -369,7 +369,7 @@ def simulate_together(
         if why := reasons.get(rollout.workload):
             rollouts[position] = _summarize_uncertain_rollout(rollout, why)
     reason_rows = (row for why in reasons.values() for row in why.rows)
-    combined = Assessment.across([report.assessment for report in reports])
+    combined = Assessment.combine([report.assessment for report in reports])
     assumption_rows = (row for row in combined.rows() if row.label is Label.ASSUMES)
     common_assumptions = set.intersection(*(set(report.assumptions) for report in reports))
     return RolloutList(
@@ -411,7 +411,7 @@ def _summarize_rollout(
 ) -> RolloutSummary:
     """Condense the full report on the rollout of `item` into an entry of the list."""
     run = report.worst
-    may_get_stuck = report.outcome.finding
+    may_get_stuck = report.outcome.is_problem
     reason = run.reason or (report.strategy if may_get_stuck else "")
     if report.new_pod is not None:  # The outcome depends on whether somebody creates that pod.
         reason = f"{report.stuck_condition}, {run.reason}"
@@ -423,7 +423,7 @@ def _summarize_rollout(
     missing_capacity = ""
     competing_pods: tuple[str, ...] = ()
     if may_get_stuck:
-        pod = next_pod_of(item, Admission(cluster.snapshot, setup.server))
+        pod = next_pod_of(item, Admission(cluster.snapshot, setup.server_release))
         missing_capacity = format_requests(cluster.view(pod).spec_requests)
         # The `thieves` are the pods that have taken the room which the rollout has freed.
         competing_pods = tuple(dict.fromkeys(competitor.pod for competitor in run.thieves))
@@ -451,7 +451,7 @@ def _describe_general_assumptions(options: UpgradeOptions, competitor_count: int
     frees.
     """
     yield describe_timing(options.timing)
-    if competitor_count and options.order != "best":
+    if competitor_count and options.event_order != "best":
         yield (
             f"new pods of {format_count(competitor_count, 'workload')} would need the freed room: "
             f"at most {MAX_SIMULATED_CASES} cases are simulated for each rollout"

@@ -3,7 +3,7 @@
 An `ApplyPlan` lists the writes and deletions with which a tool would apply the manifests, and has a
 `Target` for each of their workloads. Often the input does not show whether the apply removes a
 field or an object that the manifests leave out. Both possibilities are then simulated, and a
-rollout that gets stuck in only one of them is reported as "not checked". `shown` is the name by
+rollout that gets stuck in only one of them is reported as "not checked". `shown_name` is the name by
 which the answer calls an object. A target's `before` is the workload in the cluster, or None if it
 is new, and its `rollable` is None for a kind without rollouts.
 """
@@ -75,9 +75,11 @@ def simulate_manifests(
     """
     # `plan` assumes that the cluster keeps whatever may or may not be removed. If there is anything
     # of the sort, `unknown_removals.removing` is the plan in which it is removed.
-    plan = plan_apply(change, snapshot, setup.server)
+    plan = plan_apply(change, snapshot, setup.server_release)
     unknown_removals = find_unknown_removals(plan, change)
-    possible_plans = (plan,) if unknown_removals is None else (plan, unknown_removals.removing)
+    possible_plans = (
+        (plan,) if unknown_removals is None else (plan, unknown_removals.plan_if_removed)
+    )
     for unrendered in UncheckedInput.of(change).unrendered_base:
         problem = f"--base: {unrendered.tool} {unrendered.folder} must be rendered first"
         raise KschedxError("template-not-rendered", problem, hint=unrendered.advice_for_base)
@@ -98,9 +100,11 @@ def simulate_manifests(
     chosen = _choose_workloads(possible_plans, change, selection)
     outcomes_if_removed: dict[ObjectName, RolloutOutcome] = {}
     if unknown_removals is not None:
-        quick_options = replace(options, fixes=False, undo=False)
+        quick_options = replace(options, with_fixes=False, simulates_rollback=False)
         outcomes_if_removed = _outcome_by_workload(
-            _simulate_plan(unknown_removals.removing, chosen, selection, setup, quick_options)
+            _simulate_plan(
+                unknown_removals.plan_if_removed, chosen, selection, setup, quick_options
+            )
         )
 
     def find_uncertain(outcomes: Outcomes) -> dict[ObjectName, Summary]:
@@ -124,13 +128,13 @@ def simulate_manifests(
 def _find_unsimulated_objects(plan: ApplyPlan) -> dict[ObjectName, str]:
     """Return the custom resources and workloads that cannot be simulated, each with the reason."""
     reasons = {
-        resource.shown: resource.why_unchecked
+        resource.shown_name: resource.why_unchecked
         for resource in plan.resource_changes
         if resource.why_unchecked
     }
     for resource in plan.resource_changes:
         if resource.stages:  # The resource runs once, like an Argo Workflow.
-            reasons[resource.shown] = "a run has no rollout"
+            reasons[resource.shown_name] = "a run has no rollout"
     for target in plan.targets:
         if target.unread_controller:
             reasons[target.shown_name] = target.why_not_simulated
@@ -146,16 +150,14 @@ def _find_doubts_about_completion(plan: ApplyPlan, outcomes: Outcomes) -> dict[O
     succeeding = {name for name, outcome in outcomes.items() if not outcome.may_not_finish}
     doubts: dict[ObjectName, Summary] = {}
     for target in plan.targets:
-        if target.conflicts and target.shown_name in succeeding:
-            why = (
-                f"{target.conflicts} needs --force-conflicts: {apply_conflict_origin(target).label}"
-            )
+        if target.conflicting_command and target.shown_name in succeeding:
+            why = f"{target.conflicting_command} needs --force-conflicts: {apply_conflict_origin(target).label}"
             doubts[target.shown_name] = Summary(
                 "the upgrade may fail with a conflict",
                 (Row(Label.WHY, why),),
                 unknown=Uncertainty.CONFLICT.of(target.shown_name),
             )
-    for name, why in plan.unknown_fields:
+    for name, why in plan.unknown_field_clauses:
         if name in succeeding:
             doubts[name] = Summary(
                 "the manifest has unknown fields",
@@ -172,7 +174,7 @@ def _one_off_objects(plan: ApplyPlan) -> list[ObjectName]:
     """
     names = [ObjectName.of(hook.item) for hook in plan.manifests.hooks]
     for target in plan.targets:
-        is_created = target.change == NEW and target.shown_name == ObjectName.of(target.item)
+        is_created = target.difference == NEW and target.shown_name == ObjectName.of(target.item)
         if is_created and runs_to_completion(target.item):
             names.append(target.shown_name)
     return list(dict.fromkeys(names))
@@ -208,7 +210,7 @@ def _choose_workloads(
             raise KschedxError("no-such-workload", f"--to has no {name}", hint=names or None)
         return [owner]
 
-    existing = [target.owner for target in with_rollouts if target.before or target.replaces]
+    existing = [target.owner for target in with_rollouts if target.before or target.replaced_object]
     is_upgrade = existing or change.base or possible_plans[-1].pruned
     if not with_rollouts or not is_upgrade:
         raise _error_for_nothing_to_upgrade(change, has_rollouts=bool(with_rollouts))
@@ -256,7 +258,7 @@ def _describe_refusals(plan: ApplyPlan, selection: SelectedWorkload, setup: Setu
     If a workload is selected, the fields of other objects are left out.
     """
     selected_name = None if selection.stored is None else ObjectName.of(selection.stored)
-    is_refused = any(target.refused for target in plan.targets)
+    is_refused = any(target.refused_fields for target in plan.targets)
     control_plane = control_plane_of(setup, plan.before) if is_refused else None
     invalid_without_fix = ((name, refused, None) for name, refused in invalid_fields(plan))
     for name, refused, fix in (*refusals_with_fixes(plan, control_plane), *invalid_without_fix):
@@ -272,7 +274,7 @@ def _simulate_plan(
     options: UpgradeOptions,
 ) -> Answer:
     """Simulate the rollouts of all workloads that the plan changes, and report on the `chosen`."""
-    cluster = apply_non_workloads(plan, setup.server)
+    cluster = apply_non_workloads(plan, setup.server_release)
     applied_owners = {target.owner for target in _changed_workloads(plan)}.union(chosen)
     applied: dict[Owner, Rollable] = {}
     for target in plan.targets:
@@ -286,16 +288,16 @@ def _simulate_plan(
     # A dip is the lower number of replicas that an apply leaves, until an autoscaler raises it.
     dips: dict[Owner, int] = {}
     for target in plan.targets:
-        dip = target.dip
+        dip = target.replicas_during_dip
         if dip is not None and target.owner in applied and dip < applied[target.owner].replicas:
             dips[target.owner] = dip
     options = replace(
         options,
-        also=tuple(applied.values()),
+        other_workloads=tuple(applied.values()),
         before=plan.before,
         writes=plan.writes,
         autoscaled=[target for target in plan.targets if target.scaling],
-        dips=dips,
+        replicas_during_dips=dips,
         rows=(
             *_scaling_rows(plan, reported),
             *(Row(Label.NOTE, note) for note in plan.notes()),
@@ -318,20 +320,20 @@ def _scaling_rows(plan: ApplyPlan, simulated: Sequence[Rollable]) -> Iterator[Ro
     for target in plan.targets:
         if (scaling := target.scaling) is None:
             continue
-        if scaling.drops:  # The apply takes replicas away.
+        if scaling.lowers_replicas:  # The apply takes replicas away.
             yield Row(Label.AUTOSCALER, scaling.clause_after_drop)
-        if scaling.drops and scaling.cause:
+        if scaling.lowers_replicas and scaling.cause:
             yield Row(Label.WHY, scaling.cause)
-        if scaling.drops and scaling.reset:
+        if scaling.lowers_replicas and scaling.reset:
             step = step_against_replicas_reset(scaling.reset)
             yield Row(Label.FIX, Fix.of_manual_step(step).action_as_clause)
             yield from (Row(Label.FIX, row.text) for row in step.notes)
-        uses_autoscaled_replicas = simulated_replicas.get(target.owner) == scaling.final
-        if uses_autoscaled_replicas and scaling.final != scaling.applied:
+        uses_autoscaled_replicas = simulated_replicas.get(target.owner) == scaling.final_replicas
+        if uses_autoscaled_replicas and scaling.final_replicas != scaling.replicas_after_apply:
             yield Row(
                 Label.NOTE,
                 scaling.describe_tested_replicas(str(target.shown_name)),
-                is_detail=scaling.drops,
+                is_detail=scaling.lowers_replicas,
             )
 
 

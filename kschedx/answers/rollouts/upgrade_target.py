@@ -3,7 +3,7 @@
 Start at `simulate_change`. The *target* is the name that the user types: an ordinary workload such
 as "deploy/web", or the custom resource of an operator, such as "kafka/main". `Rollable` is any
 workload that has rollouts. `NamedPods` is the `Rollable` that stands for the pods of one custom
-resource, and its `members` are their direct owners, usually StatefulSets.
+resource, and its `direct_pod_owners` are their direct owners, usually StatefulSets.
 """
 
 from collections.abc import Iterator, Sequence
@@ -130,7 +130,8 @@ class _OperatedTarget(Record):
         """
         item = self.item
         stateful_sets = [
-            snapshot.get(StatefulSet, f"{item.namespace}/{member.name}") for member in item.members
+            snapshot.get(StatefulSet, f"{item.namespace}/{member.name}")
+            for member in item.direct_pod_owners
         ]
         if None in stateful_sets or (len(stateful_sets) > 1 and item.deletes_pods):
             raise UsageError(
@@ -140,7 +141,7 @@ class _OperatedTarget(Record):
             )
         if not 0 < replicas <= MAX_SET_SIZE:
             raise UsageError("no-replicas", f"{self.name} takes 1 to {MAX_SET_SIZE} replicas here")
-        for member in item.members:
+        for member in item.direct_pod_owners:
             item = item.with_stateful_set_size(member.name, replicas)
         return item
 
@@ -307,9 +308,9 @@ def _unread_custom_workload(
     """Return the workload that `target` names if its custom kind was not read; else None."""
     kind_word, *names = target.split("/")
     kind = find_kind(kind_word) if names and all(names) else None
-    if kind is None or not kind.custom or kind.type not in ROLLED_OUT:
+    if kind is None or not kind.is_custom or kind.type not in ROLLED_OUT:
         return None
-    if snapshot.read(kind.type) or snapshot.all(kind.type):
+    if snapshot.was_read(kind.type) or snapshot.all(kind.type):
         return None
     return _make_object_name(kind.name, names, namespace)
 
@@ -323,8 +324,8 @@ def _answer_if_unread_or_paused(
     """
     if unread := _unread_custom_workload(snapshot, target, namespace):
         return report_not_simulated(setup, [unread], describe_unread_kind(unread.kind))
-    if change.to is None and (item := _find_paused(snapshot, target, namespace)):
-        why = f"it is {item.paused_as} and has no pods to replace"
+    if change.manifest_change is None and (item := _find_paused(snapshot, target, namespace)):
+        why = f"it is {item.pause_description} and has no pods to replace"
         return report_not_simulated(setup, [ObjectName.of(item)], why)
     return None
 
@@ -336,7 +337,7 @@ def _resolve_if_operated(
     kind_word, slash, _ = target.partition("/")
     kind = find_kind(kind_word) if slash else None
     # "pg" is short for Volcano's PodGroup, which has no rollouts, and for Zalando's postgresql.
-    may_be_operator_kind = kind is None or (kind.custom and kind.type not in ROLLED_OUT)
+    may_be_operator_kind = kind is None or (kind.is_custom and kind.type not in ROLLED_OUT)
     if slash and may_be_operator_kind:
         return _find_operated_target(snapshot, target, namespace)
     if not slash and not matches_by_name(snapshot, rollables(snapshot), target, namespace):
@@ -359,7 +360,7 @@ def _simulate_operated(
     else:
         item = operated.scaled_to(change.replicas, snapshot)
         owner_kind = OWNER_KINDS.get((operated.item.group, operated.item.resource_kind))
-        if owner_kind and not owner_kind.scales_down and item.replicas < operated.item.replicas:
+        if owner_kind and not owner_kind.can_scale_down and item.replicas < operated.item.replicas:
             return report_not_simulated(setup, [operated.name], NO_SCALE_DOWN)
         item = apply_requested_change(item, replace(change, replicas=None), snapshot)
     return simulate_upgrade(snapshot, [item], setup, replace(options, shown_name=operated.name))
@@ -390,17 +391,17 @@ def simulate_change(
     # The target may be a custom resource whose operator kschedx can simulate.
     if (
         name
-        and change.to is None
+        and change.manifest_change is None
         and (operated := _resolve_if_operated(snapshot, name, namespace, change))
     ):
         return _simulate_operated(operated, change, snapshot, setup, options)
     # With --to, only the operators' kinds whose manifests kschedx can read are simulated.
     has_operated_kind = name and find_kind(name.partition("/")[0]) in OPERATOR_KINDS
-    if name and has_operated_kind and change.to:
+    if name and has_operated_kind and change.manifest_change:
         operated = _find_operated_target(snapshot, name, namespace)
         if operated:
             selection = SelectedWorkload(operated.item, edit)
-            return simulate_manifests(snapshot, setup, change.to, selection, options)
+            return simulate_manifests(snapshot, setup, change.manifest_change, selection, options)
 
     # Any other custom resource with pods cannot be simulated.
     if name and (
@@ -417,25 +418,29 @@ def simulate_change(
     template_users = users_of_template(old, snapshot) if old and change.replicas is None else []
     if old is not None and template_users and not old.replicas:
         old, *template_users = template_users
-    if change.to is not None:
-        return simulate_manifests(snapshot, setup, change.to, SelectedWorkload(old, edit), options)
+    if change.manifest_change is not None:
+        return simulate_manifests(
+            snapshot, setup, change.manifest_change, SelectedWorkload(old, edit), options
+        )
 
     assert old is not None
     new = apply_edits_or_restart(old, change, snapshot)
-    if snapshot.dry_runs is not None:  # With --dry-run=server, the real API server has a say.
+    if (
+        snapshot.dry_run_answers is not None
+    ):  # With --dry-run=server, the real API server has a say.
         from kschedx.answers.any_change.written_objects import with_dry_run_result
 
         new, write = with_dry_run_result(old, new, snapshot, setup)
         options = replace(options, writes=[write])
     changed_users = tuple(user.with_template(new.template) for user in template_users)
-    options = replace(options, also=options.also + changed_users)
+    options = replace(options, other_workloads=options.other_workloads + changed_users)
     return simulate_upgrade(snapshot, [new], setup, options)
 
 
 def _explain_unsimulated_resource(resource: ObjectName, change: RequestedChange) -> str:
     """Return the reason why the rollout of a custom resource is not simulated."""
     is_supported_kind = any(resource.kind == kind for _, kind in (*REPLACEMENTS, *PARENT_RESOURCES))
-    if change.to is None and is_supported_kind:
+    if change.manifest_change is None and is_supported_kind:
         return "its pods or their owners were not read"
     return CANNOT_SIMULATE
 
@@ -449,8 +454,8 @@ def writes_of_change(
     """Return the writes to the API server that the change consists of, without a simulation."""
     from kschedx.answers.any_change.written_objects import write_of_edit, writes_of_manifests
 
-    if change.to is not None:
-        return writes_of_manifests(snapshot, change.to, setup)
+    if change.manifest_change is not None:
+        return writes_of_manifests(snapshot, change.manifest_change, setup)
     name, namespace = workload
     try:
         old = find_workload(snapshot, name or "", namespace)

@@ -135,7 +135,7 @@ class FieldTreatments(Record, dict=True):
 
     @cached_property
     def _schema(self) -> Schema:
-        named = self.write.named
+        named = self.write.requested_object
         if named and not self.write.after.document:
             return named.schema
         return schema_in(self.write.after.document)
@@ -155,13 +155,13 @@ class FieldTreatments(Record, dict=True):
 
         # An operator takes instructions from annotations in the domain of its own API group, such
         # as "strimzi.io/..." on a resource of the group kafka.strimzi.io.
-        group = self.write.named.group if self.write.named else ""
+        group = self.write.requested_object.group if self.write.requested_object else ""
         may_affect_pods = self.role in (KindRole.DEFERRED, KindRole.MAY_CHANGE_PODS)
         is_instruction = slash and "k8s.io" not in domain and f".{group}".endswith(f".{domain}")
         # DEFERRED kinds get their pods later, as from an operator. Their simulation covers a new
         # object, and the known `ANNOTATIONS`.
         is_simulated = self.role is KindRole.DEFERRED and (
-            self.write.before.typed is None or key in ANNOTATIONS
+            self.write.before.typed_object is None or key in ANNOTATIONS
         )
         if may_affect_pods and is_instruction and not is_simulated:
             return Treatment.UNKNOWN
@@ -227,7 +227,7 @@ def _may_own_objects(write: Write) -> bool:
 
 
 def _doubt_code_for(name: ObjectName) -> DoubtCode:
-    is_custom = "." in name.kind or (name.kind in BY_NAME and BY_NAME[name.kind].custom)
+    is_custom = "." in name.kind or (name.kind in BY_NAME and BY_NAME[name.kind].is_custom)
     return DoubtCode.CUSTOM_RESOURCE if is_custom else DoubtCode.POLICY
 
 
@@ -251,7 +251,9 @@ def write_for_unread_object(
         changes = tuple(FieldChange(("metadata", field, key), None, new=True) for key in keys)
     else:  # a verb such as `scale`
         changes = (FieldChange(("spec",), None, new=True),)
-    write = Stored(NO_VERSION, NO_VERSION, named, Validation(problems), compare=lambda: changes)
+    write = Stored(
+        NO_VERSION, NO_VERSION, named, Validation(problems), compute_changes=lambda: changes
+    )
     return write.unless_refused()
 
 
@@ -269,6 +271,12 @@ def may_create_config_objects(write: Write) -> bool:
     That is so for a Job, and for a custom resource whose purpose is not known.
     """
     kind, _, group = write.name.kind.partition(".")
-    is_custom = write.named is not None and "." in write.named.group.removesuffix(".k8s.io")
-    is_job = isinstance(write.after.typed, Workload) and write.after.typed.runs_to_completion
+    is_custom = (
+        write.requested_object is not None
+        and "." in write.requested_object.group.removesuffix(".k8s.io")
+    )
+    is_job = (
+        isinstance(write.after.typed_object, Workload)
+        and write.after.typed_object.runs_to_completion
+    )
     return is_job or (is_custom and purpose_of(group, kind) is None)

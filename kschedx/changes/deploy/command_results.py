@@ -27,18 +27,18 @@ from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 class CommandResult(Record):
     """The result of one command, or of one part of a command, that a script has carried out."""
 
-    run: SimulatedScript
+    simulated_script: SimulatedScript
     position: int
     """The index of this result in `run.ends`."""
 
     @property
     def end(self) -> CommandEnd:
-        return self.run.ends[self.position]
+        return self.simulated_script.command_ends[self.position]
 
     @property
     def line(self) -> int:
         """The line number of the command; 0 if all commands of the script are on one line."""
-        return self.end.command.line if self.run.has_several_lines else 0
+        return self.end.command.line if self.simulated_script.has_several_lines else 0
 
     @property
     def is_patch(self) -> bool:
@@ -52,7 +52,7 @@ class CommandResult(Record):
     @property
     def is_last_write(self) -> bool:
         """Whether no later part of the same command writes, as the rollback of Helm does."""
-        later_ends = self.run.ends[self.position + 1 :]
+        later_ends = self.simulated_script.command_ends[self.position + 1 :]
         return not any(
             end.writes for end in later_ends if end.whole_command is self.end.whole_command
         )
@@ -65,12 +65,14 @@ class CommandResult(Record):
         ends normally, if no change follows it, or if that change is carried out anyway.
         """
         end = self.end
-        if not end.request.interruption:
+        if not end.request.interruption_reason:
             return ""
-        remaining = dropwhile(lambda command: command is not end.whole_command, self.run.commands)
+        remaining = dropwhile(
+            lambda command: command is not end.whole_command, self.simulated_script.commands
+        )
         next_change = next((command for command in remaining if command.may_change_cluster), None)
         if next_change is None or any(
-            other.whole_command is next_change for other in self.run.ends
+            other.whole_command is next_change for other in self.simulated_script.command_ends
         ):
             return ""
         verb = certainty_verb(is_certain=not end.request.is_interruption_uncertain)
@@ -83,7 +85,7 @@ class CommandResult(Record):
         Return None if there is no such wait, if the simulation is inconclusive, or if the cause is
         a stuck rollout, which is reported as such.
         """
-        run = self.run
+        run = self.simulated_script
         awaited = self.end.awaited_in_vain
         if awaited is None or run.world.not_checked:
             return None
@@ -101,10 +103,12 @@ class CommandResult(Record):
 
 def describe_script_flow(run: SimulatedScript) -> Iterator[str]:
     """Yield sentences on whether the script goes on after a failure, and how much it skips."""
-    failed_ends = (end for end in run.ends if end.fails and not end.request.interruption)
-    if any(end.whole_command is not run.ends[-1].whole_command for end in failed_ends):
+    failed_ends = (
+        end for end in run.command_ends if end.fails and not end.request.interruption_reason
+    )
+    if any(end.whole_command is not run.command_ends[-1].whole_command for end in failed_ends):
         yield "The script goes on after a command has failed."
     # The parts of one command have the same `whole_command`, and count once.
-    reached = len({id(end.whole_command) for end in run.ends})
+    reached = len({id(end.whole_command) for end in run.command_ends})
     if unreached := len(run.commands) - reached:
         yield f"{format_count(unreached, 'command')} {inflect(unreached, 'is', 'are')} not reached."

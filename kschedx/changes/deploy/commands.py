@@ -64,10 +64,10 @@ class Command(Record, kw_only=True):
     line: int
     verb: str
     selection: Selection = Selection((), "")
-    without_effect: str = ""
+    no_effect_reason: str = ""
     """Why the command changes nothing in any cluster, such as "it only reads"; else empty."""
     program: str = "kubectl"
-    defaults: DefaultFlags = DefaultFlags()
+    default_flags: DefaultFlags = DefaultFlags()
     """The flags that the user's kuberc adds to the command."""
 
     @property
@@ -103,7 +103,11 @@ class Command(Record, kw_only=True):
     def send(self, server: ScriptServer) -> Request:
         """Make the command's changes in the server, and return them with the server's refusals."""
         request = Request()
-        to_send = [named for named in self.selection.named if not self._is_left_out(named, server)]
+        to_send = [
+            named
+            for named in self.selection.requested_objects
+            if not self._is_left_out(named, server)
+        ]
         for named in to_send:
             try:
                 self._send_object(named, server, request)
@@ -133,7 +137,7 @@ class Command(Record, kw_only=True):
         if (
             is_missing
             and isinstance(kind, Kind)
-            and not (server.initial.read(kind.type) or server.input_has_any(kind.type))
+            and not (server.initial.was_read(kind.type) or server.input_has_any(kind.type))
         ):
             request.doubts.append(kind_not_read_error(kind, server).doubt)
             request.not_in_input_errors.append(error)
@@ -188,7 +192,7 @@ class Command(Record, kw_only=True):
                 if self.simulates_operator_resources
                 else KindRole.MAY_CHANGE_PODS
             )
-        if role is KindRole.SIMULATED and kind.name in server.snapshot.unread:
+        if role is KindRole.SIMULATED and kind.name in server.snapshot.unreadable_kinds:
             raise kind_not_read_error(kind, server)
         return role
 
@@ -206,25 +210,27 @@ class Command(Record, kw_only=True):
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         """Handle a selection that matches no object. By default, the command is refused."""
         # kubectl is silent about this for some verbs, but a wrong selector must not pass as OK.
-        named = self.selection.named[0]
+        named = self.selection.requested_objects[0]
         namespace = None if self.selection.all_namespaces else self._namespace(named, server)
-        subject = Objection.NO_MATCH.of(named.kind.name, namespace, str(self.selection.labels))
+        subject = Objection.NO_MATCH.of(
+            named.kind.name, namespace, str(self.selection.label_selector)
+        )
         request.refusals.append(
             RefusedError(self._describe_no_match(server), code="no-such-object", subject=subject)
         )
 
     def _describe_no_match(self, server: ScriptServer) -> str:
-        named = self.selection.named[0]
+        named = self.selection.requested_objects[0]
         selection = self.selection
         place = ""
         if isinstance(named.kind, Kind) and named.kind.namespaced and not selection.all_namespaces:
             place = f" in namespace {self._namespace(named, server)}"
-        if named.name or selection.labels is EVERYTHING:
+        if named.name or selection.label_selector is EVERYTHING:
             return f"there is no such {named.kind.name}{place}"
-        return f"no {named.kind.name}{place} matches {selection.labels}"
+        return f"no {named.kind.name}{place} matches {selection.label_selector}"
 
     def _address(self, named: RequestedObject, server: ScriptServer) -> tuple[str, str, str]:
-        """Return the kind, namespace and name, which are the key of `Request.rewritten`."""
+        """Return the kind, namespace and name, which are the key of `Request.written_configs`."""
         return named.kind.name, self._namespace(named, server), named.name
 
     def _with_namespace(self, named: RequestedObject, server: ScriptServer) -> RequestedObject:
@@ -247,7 +253,7 @@ class CommandRunner:
     them.
     """
 
-    is_rehearsal = False
+    only_collects = False
     """Whether the commands are only collected, and not simulated. There is no server then."""
     has_stopped = False
     """Whether the script has ended or hangs. Later commands are only listed."""
@@ -317,8 +323,8 @@ class ReadObjects(Command, kw_only=True):
 
     def send(self, server: ScriptServer) -> Request:
         # An object is only known to be missing if its kind was read.
-        kinds = (named.kind for named in self.selection.named)
-        if all(isinstance(kind, Kind) and server.snapshot.read(kind.type) for kind in kinds):
+        kinds = (named.kind for named in self.selection.requested_objects)
+        if all(isinstance(kind, Kind) and server.snapshot.was_read(kind.type) for kind in kinds):
             return Request(refusals=super().send(server).refusals)
         return Request()
 
@@ -361,7 +367,7 @@ class EditObjects(ChangingCommand, kw_only=True):
     def _send_tracked(
         self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
     ) -> None:
-        if kind.custom and not server.snapshot.read(kind.type):
+        if kind.is_custom and not server.snapshot.was_read(kind.type):
             raise kind_not_read_error(kind, server)
         for item in self._find(named, kind, server):
             request.found_objects.append(item)
@@ -381,7 +387,7 @@ class EditObjects(ChangingCommand, kw_only=True):
 
     def _widening_of_node_pool(self, named: RequestedObject, server: ScriptServer) -> Write | None:
         """Make the edit if it only lets a NodePool add more nodes. Otherwise return None."""
-        item = server.stored(named) if named.type is NodePool else None
+        item = server.find_stored(named) if named.type is NodePool else None
         if item is None:
             return None
         document = self.edit(server.document(item), item, server)
@@ -415,7 +421,7 @@ class EditObjects(ChangingCommand, kw_only=True):
         # A patch may remove a key of a ConfigMap or Secret that pods need.
         if role is KindRole.REFERRED_TO and self.patch is not None:
             address = self._address(named, server)
-            before = server.snapshot.contents_of(*address) or ConfigContents()
+            before = server.snapshot.written_config(*address) or ConfigContents()
             if not before.exists:
                 raise RefusedError(
                     f"no {ObjectName(*address)}",
@@ -423,7 +429,7 @@ class EditObjects(ChangingCommand, kw_only=True):
                     subject=Objection.NOT_FOUND.of(ObjectName(*address)),
                 )
             server.edited.add(ObjectName(*address))
-            request.rewritten[address] = contents_after_patch(self.patch, before)
+            request.written_configs[address] = contents_after_patch(self.patch, before)
 
 
 class StoreObjects(ChangingCommand, kw_only=True):
@@ -505,7 +511,7 @@ def kind_not_read_error(kind: Kind, server: ScriptServer) -> UndecidedError:
     """Return the error for a kind that the input lacks, with advice on how to provide it."""
     rows = how_to_save_rows(server.snapshot, kind.name)
     # The plural of a custom kind may be an ordinary word, as in "no clusters were read".
-    objects = f"{kind.name} objects" if kind.custom else kind.plural
+    objects = f"{kind.name} objects" if kind.is_custom else kind.plural
     return UndecidedError(
         f"no {objects} were read",
         DoubtCode.NOT_READ,

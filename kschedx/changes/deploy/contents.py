@@ -24,7 +24,7 @@ def contents_before(address: tuple[str, str, str], cluster: Snapshot) -> ConfigC
     `address` is its kind, namespace and name. If the input shows that the object does not exist,
     the write creates it, and it has exactly the keys of its manifest.
     """
-    if (rewritten := cluster.contents_of(*address)) is not None:
+    if (rewritten := cluster.written_config(*address)) is not None:
         return rewritten
     return (
         ConfigContents(exists=False, is_new=True)
@@ -36,12 +36,12 @@ def contents_before(address: tuple[str, str, str], cluster: Snapshot) -> ConfigC
 def _is_known_to_be_absent(address: tuple[str, str, str], cluster: Snapshot) -> bool:
     """Return whether the input proves that the cluster has no such ConfigMap or Secret."""
     kind, namespace, _ = address
-    if address in cluster.read_keys:
-        return cluster.read_keys[address] is None  # it was looked up, and not found
-    if cluster.has_listed(kind, namespace):
-        return cluster.unread_object(*address) is None
+    if address in cluster.config_data_keys:
+        return cluster.config_data_keys[address] is None  # it was looked up, and not found
+    if cluster.has_listed_untyped(kind, namespace):
+        return cluster.untyped_object(*address) is None
     # An object cannot exist if the real cluster lacks its namespace.
-    as_read = cluster.as_read or cluster
+    as_read = cluster.before_changes or cluster
     namespaces = as_read.all(Namespace)
     return as_read.complete and bool(namespaces) and namespace not in namespaces
 
@@ -64,8 +64,10 @@ def contents_after(
     moved_keys = new_binary_keys - old_binary_keys if write.before.document or replaces else ()
     if not moved_keys:
         return contents
-    keys = {key: exists for key, exists in contents.keys.items() if key not in moved_keys}
-    return replace(contents, keys=keys, keeps_other_keys=None)
+    keys = {
+        key: exists for key, exists in contents.presence_by_key.items() if key not in moved_keys
+    }
+    return replace(contents, presence_by_key=keys, keeps_other_keys=None)
 
 
 def _with_written_keys(
@@ -77,19 +79,21 @@ def _with_written_keys(
         before = before or ConfigContents()
         old_keys = dict.fromkeys(data_keys_in(write.before.document), False)
         new_keys = dict.fromkeys(data_keys_in(write.after.document), True)
-        return replace(before, keys=before.keys | old_keys | new_keys)
-    manifest = write.named and write.named.manifest
+        return replace(before, presence_by_key=before.presence_by_key | old_keys | new_keys)
+    manifest = write.requested_object and write.requested_object.manifest
     keys = dict.fromkeys(data_keys_in(manifest), True)
     # An apply to an existing object removes the keys of the last apply, which are not known.
     starts_empty = replaces or (before is not None and not before.exists)
     # The empty key stands for unknown keys, such as those of `--from-file=FOLDER`.
     has_no_other_keys = starts_empty and "" not in keys and not may_get_more_keys(manifest)
-    return ConfigContents(keys=keys, keeps_other_keys=False if has_no_other_keys else None)
+    return ConfigContents(
+        presence_by_key=keys, keeps_other_keys=False if has_no_other_keys else None
+    )
 
 
 def contents_after_patch(patch: Any, before: ConfigContents) -> ConfigContents:
     """Return the contents after a strategic merge patch, a merge patch or a JSON patch."""
-    keys = dict(before.keys)
+    keys = dict(before.presence_by_key)
     others = before.keeps_other_keys
     for key, value in _written_keys(patch):
         if key:
@@ -97,7 +101,7 @@ def contents_after_patch(patch: Any, before: ConfigContents) -> ConfigContents:
         else:  # the patch replaces or removes a whole map, such as `data`
             keys = dict.fromkeys(value if isinstance(value, dict) else (), True)
             others = False
-    return ConfigContents(keys=keys, keeps_other_keys=others, is_new=before.is_new)
+    return ConfigContents(presence_by_key=keys, keeps_other_keys=others, is_new=before.is_new)
 
 
 def _written_keys(patch: Any) -> Iterator[tuple[str, Any]]:

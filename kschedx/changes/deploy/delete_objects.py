@@ -33,7 +33,7 @@ class DeleteObjects(ChangingCommand, kw_only=True):
     """Whether the command returns only once the objects are gone."""
     in_foreground: bool = False
     """Whether a workload stays until its pods are gone, as with --cascade=foreground."""
-    orphans: bool = False
+    orphans_dependents: bool = False
     """Whether the objects that a deleted object owns are kept, as with --cascade=orphan."""
     ignores_missing: bool = False
     is_pruning: bool = False
@@ -67,7 +67,9 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                     subject=Uncertainty.POD_REPLACEMENT.of(item.key),
                 )
             try:
-                request.writes.append(server.delete(RequestedObject.of(item), orphans=self.orphans))
+                request.writes.append(
+                    server.delete(RequestedObject.of(item), orphans=self.orphans_dependents)
+                )
             except RefusedError as error:
                 request.refusals.append(error)
 
@@ -79,7 +81,9 @@ class DeleteObjects(ChangingCommand, kw_only=True):
         address = self._address(named, server)
         kind_name, namespace, name = address
         needs_listing = (
-            selection.labels is not EVERYTHING or selection.fields or selection.all_namespaces
+            selection.label_selector is not EVERYTHING
+            or selection.field_selector
+            or selection.all_namespaces
         )
         # No pod needs an object with the role OTHER, so it does not matter which of them go.
         if needs_listing and role is not KindRole.OTHER:
@@ -93,11 +97,11 @@ class DeleteObjects(ChangingCommand, kw_only=True):
             deleted = [address]
             # Without a name, as with --all, the objects that earlier commands have written go too.
             if not name:
-                written = server.snapshot.rewritten
+                written = server.snapshot.written_configs
                 deleted.extend(other for other in written if other[:2] == (kind_name, namespace))
-            request.rewritten.update(dict.fromkeys(deleted, ConfigContents(exists=False)))
+            request.written_configs.update(dict.fromkeys(deleted, ConfigContents(exists=False)))
             request.config_deletions.append(
-                Deleted(NO_VERSION, named=self._with_namespace(named, server))
+                Deleted(NO_VERSION, requested_object=self._with_namespace(named, server))
             )
         elif role is KindRole.DEFINES_KIND:
             # A CustomResourceDefinition is named PLURAL.GROUP, which also names its kind.
@@ -111,13 +115,13 @@ class DeleteObjects(ChangingCommand, kw_only=True):
             kind_with_group = (
                 kind.name if isinstance(kind, OtherKind) else f"{kind.kind}.{kind.groups[0]}"
             )
-            if not self.orphans:
+            if not self.orphans_dependents:
                 request.deleted_owners.append(DeletedOwner(kind_with_group, namespace, name))
             in_namespace = self._with_namespace(named, server)
             known = server.known.version_of_untyped(in_namespace.object_name)
             if not known.document and named.manifest:
                 known = Version(None, dict(named.manifest), Knowledge.MANIFEST_ONLY)
-            write = Deleted(known, named=in_namespace)
+            write = Deleted(known, requested_object=in_namespace)
             request.doubts.extend(deletion_doubts(write, server.initial))
 
     @property
@@ -127,12 +131,12 @@ class DeleteObjects(ChangingCommand, kw_only=True):
         The routes and RBAC objects of the application are then meant to go, and raise no doubt.
         """
         return not self.is_pruning and any(
-            named.type in WORKLOADS for named in self.selection.named
+            named.type in WORKLOADS for named in self.selection.requested_objects
         )
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         request.notes.append(f"{self._describe_no_match(server)}, so nothing is deleted")
-        for named in self.selection.named:
+        for named in self.selection.requested_objects:
             kind = named.kind
-            if isinstance(kind, Kind) and not server.snapshot.read(kind.type):
+            if isinstance(kind, Kind) and not server.snapshot.was_read(kind.type):
                 request.doubts.append(kind_not_read_error(kind, server).doubt)

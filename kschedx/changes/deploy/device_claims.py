@@ -21,7 +21,7 @@ from kschedx.replay.simulate.world import World
 
 def doubts_about_device_claim(write: Write, world: World) -> Iterator[Doubt]:
     """Yield a doubt if more than the waiting pods may depend on a written claim or template."""
-    old = write.before.typed
+    old = write.before.typed_object
     if isinstance(old, RESOURCE_CLAIM.if_loaded):
         is_in_use = bool(old.status.reserved_for) or _is_generated_for_pod(old, world)
         if is_in_use or _has_other_users(old, world):

@@ -110,11 +110,11 @@ def role_of(kind: Kind | OtherKind, name: str) -> KindRole:
         return KindRole.OTHER if role is KindRole.SIMULATED else role
     if kind.type in WORKLOADS:
         return KindRole.SIMULATED
-    if kind in OPERATOR_KINDS or kind.source is VOLCANO_JOB:
+    if kind in OPERATOR_KINDS or kind.type_or_deferred is VOLCANO_JOB:
         return KindRole.DEFERRED
     # `only_names` names the few objects of a kind that kschedx reads, such as the ConfigMap with a
     # scheduler's settings.
-    if kind.custom or name in kind.only_names:
+    if kind.is_custom or name in kind.only_names:
         return KindRole.MAY_CHANGE_PODS
     return _ROLE_BY_KIND.get(kind.name) or _ROLE_BY_GROUP.get(
         kind.groups[0], KindRole.MAY_CHANGE_PODS
@@ -123,7 +123,10 @@ def role_of(kind: Kind | OtherKind, name: str) -> KindRole:
 
 def is_device_claim(kind: Kind | OtherKind) -> bool:
     """Return whether a kind is ResourceClaim or its template, which only a script simulates."""
-    return isinstance(kind, Kind) and kind.source in (RESOURCE_CLAIM, RESOURCE_CLAIM_TEMPLATE)
+    return isinstance(kind, Kind) and kind.type_or_deferred in (
+        RESOURCE_CLAIM,
+        RESOURCE_CLAIM_TEMPLATE,
+    )
 
 
 def role_in_script(kind: Kind | OtherKind, name: str) -> KindRole:
@@ -137,7 +140,7 @@ def role_of_write(write: Write, cluster: Snapshot) -> KindRole:
     The fields can show that an object is harmless although its kind may change pods. An example is
     a webhook that only sees Ingresses.
     """
-    named = write.named or RequestedObject.of(write.item)
+    named = write.requested_object or RequestedObject.of(write.item)
     role = role_of(named.kind, named.name)
     document = write.after.document or write.before.document
     if role is not KindRole.MAY_CHANGE_PODS or not document:
@@ -216,9 +219,9 @@ def _is_in_force(limits: ReplicaRange, cluster: Snapshot) -> bool:
     """Return whether the HPA that KEDA has made for a ScaledObject has these limits already."""
     autoscalers = cluster.in_namespace(HorizontalPodAutoscaler, limits.namespace).values()
     # KEDA scales to 0 by itself, and gives its HPA a minimum of at least 1.
-    wanted = limits.key, limits.name, max(limits.minimum, 1), limits.maximum
+    wanted = limits.autoscaler_key, limits.name, max(limits.minimum, 1), limits.maximum
     return not limits.paused and any(
-        (stored.key, stored.name, stored.minimum, stored.maximum) == wanted
+        (stored.autoscaler_key, stored.name, stored.minimum, stored.maximum) == wanted
         for stored in map(ReplicaRange.of, autoscalers)
     )
 
@@ -229,10 +232,10 @@ def is_deferred(write: Write) -> bool:
     That is so for a new job in a queue of Kueue, for a CronJob, and for the custom resource of an
     operator. Their pods are simulated after the script.
     """
-    item = write.after.typed
+    item = write.after.typed_object
     if item is None or not write.changes_spec or item.metadata.controller is not None:
         return False
-    is_queued = write.before.typed is None and QUEUE_LABEL in item.labels
+    is_queued = write.before.typed_object is None and QUEUE_LABEL in item.labels
     is_scheduled = isinstance(item, PodOwner) and item.runs_on_schedule
     is_operated = role_of(BY_TYPE[type(item)], item.name) is KindRole.DEFERRED
     return is_queued or is_scheduled or is_operated

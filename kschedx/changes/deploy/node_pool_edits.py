@@ -18,8 +18,8 @@ _WIDENED_PATHS: Final = (("spec", "limits"), ("spec", "template", "spec", "requi
 
 def only_widens_node_pool(write: Write) -> bool:
     """Return whether a write leaves a NodePool with all the nodes that it allowed before."""
-    old = write.before.typed
-    new = write.after.typed
+    old = write.before.typed_object
+    new = write.after.typed_object
     if not (isinstance(old, NodePool) and isinstance(new, NodePool)):
         return False
     for change in write.changes:

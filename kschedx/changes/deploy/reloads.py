@@ -81,7 +81,9 @@ def _matches(pattern: str, name: str) -> bool:
 
 def _uses_object(workload: Object, name: ObjectName, cluster: Snapshot) -> bool:
     """Return whether a workload's pods use a ConfigMap or Secret, other than to pull images."""
-    with_optional = requirements_in(workload, cluster.original(workload), with_optional=True) or ()
+    with_optional = (
+        requirements_in(workload, cluster.original_document(workload), with_optional=True) or ()
+    )
     references = *with_optional, *(requirements_of(workload, cluster) or ())
     return any(
         (reference.kind, reference.name) == (name.kind, name.name) and not reference.is_for_images
@@ -93,7 +95,7 @@ def _may_run_reloader(cluster: Snapshot) -> bool:
     """Return whether a Ready pod has Reloader's image, or the input cannot rule that out."""
     is_of_one_namespace = len({pod.namespace for pod in cluster.all(Pod).values()}) == 1
     if (
-        cluster.assumed_nodes  # the cluster is invented, as for `check --no-cluster`
+        cluster.invented_node_count  # the cluster is invented, as for `check --no-cluster`
         or cluster.redacted  # its images have pseudonyms
         or describe_unseen_pods(cluster)
         or (is_of_one_namespace and not cluster.complete)

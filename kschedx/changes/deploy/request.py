@@ -73,7 +73,7 @@ class RefusedPodError(RefusedError):
 
     def __init__(self, write: Write, refusal: CreationRefusal) -> None:
         problem = f"the API server refuses Pod {write.name.key}: {refusal.message}"
-        subject = Objection.ADMISSION.of(write.name, refusal.code, refusal.about)
+        subject = Objection.ADMISSION.of(write.name, refusal.code, refusal.object_or_resource)
         super().__init__(problem, subject=subject)
         self.write = write
 
@@ -97,9 +97,9 @@ class Request(Record):
     Like that update, their deletion is simulated after the script.
     """
     refused_writes: list[Refused] = field(default_factory=list)
-    supplied_pods: list[str] = field(default_factory=list)
+    pods_given_config: list[str] = field(default_factory=list)
     """The keys of the pods that have waited for a ConfigMap, Secret or key which is written."""
-    rewritten: dict[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
+    written_configs: dict[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
     """What the command leaves of ConfigMaps and Secrets, by kind, namespace and name."""
     deleted_owners: list[DeletedOwner] = field(default_factory=list)
     """The deleted untracked objects that may own pods or workloads."""
@@ -110,10 +110,10 @@ class Request(Record):
 
     They are reported as errors only if nothing else is left to simulate.
     """
-    interruption: str = ""
+    interruption_reason: str = ""
     """Why a command that only reads fails or never ends. That matters only to later commands."""
     is_interruption_uncertain: bool = False
-    """Whether the `interruption` is only possible, and not certain."""
+    """Whether the `interruption_reason` is only possible, and not certain."""
     never_ends: bool = False
     """Whether the command blocks the script forever, as `kubectl get --watch` does."""
     may_gain_objects: set[str] = field(default_factory=set)
@@ -135,7 +135,7 @@ class Request(Record):
         return any(doubt.is_about_outcome for doubt in self.doubts)
 
     @property
-    def changes(self) -> list[Write]:
+    def relevant_writes(self) -> list[Write]:
         """The tracked writes that change something which scheduling or a deploy tool reads."""
         return [write for write in self.writes if write.has_relevant_change]
 
@@ -154,7 +154,7 @@ class Request(Record):
         self.refused_writes.append(write)
         refusal = write.first_refusal
         hint = refusal.remedy.action if refusal.remedy else None
-        if refusal.needs_recreation and isinstance(write.before.typed, Workload):
+        if refusal.needs_recreation and isinstance(write.before.typed_object, Workload):
             hint = None
         if hint:
             hint = hint[0].lower() + hint[1:]

@@ -62,7 +62,7 @@ class CommandEnd(Record):
 
     command: Command
     request: Request
-    subjects: tuple[Owner, ...] = ()
+    changed_workloads: tuple[Owner, ...] = ()
     """The workloads that the command changes on purpose."""
     awaited_in_vain: Object | None = None
     """The object for which the command waits in vain; None if no wait is stuck."""
@@ -90,7 +90,7 @@ class CommandEnd(Record):
         if self.drain is None:
             return False
         _, drain_end = self.drain
-        return not all(node.drained for node in drain_end.drained)
+        return not all(node.is_drained for node in drain_end.node_drains)
 
     @property
     def is_stuck(self) -> bool:
@@ -98,17 +98,17 @@ class CommandEnd(Record):
 
     @property
     def fails(self) -> bool:
-        return self.is_stuck or self.refusal is not None or bool(self.request.interruption)
+        return self.is_stuck or self.refusal is not None or bool(self.request.interruption_reason)
 
     @property
     def has_changed_cluster(self) -> bool:
         """Whether the command has changed anything that pods depend on."""
         may_remove_config = any(
-            contents.may_lack_any for contents in self.request.rewritten.values()
+            contents.may_lack_any for contents in self.request.written_configs.values()
         )
-        changes_config = may_remove_config or self.request.supplied_pods
-        changes_objects = self.request.changes or self.request.deferred_deletions
-        return bool(self.drain or self.subjects or changes_config or changes_objects)
+        changes_config = may_remove_config or self.request.pods_given_config
+        changes_objects = self.request.relevant_writes or self.request.deferred_deletions
+        return bool(self.drain or self.changed_workloads or changes_config or changes_objects)
 
 
 class ScriptEnd(Record):
@@ -128,7 +128,7 @@ class RunScript(Action):
     """Carries out the commands of a script in the order in which bash would."""
 
     script: Script
-    plane: ControlPlane
+    control_plane: ControlPlane
     """The models of the cluster's scheduler and of its other components."""
     ends_with: Callable[[CommandEnd], bool] | None = None
     """A function that returns True for the command after which to stop early.
@@ -148,8 +148,8 @@ class RunScript(Action):
 
     def perform(self, simulation: Simulation) -> ScriptEnd:
         runner = _SimulatingRunner(self, simulation)
-        assert self.script.expand is not None
-        self.script.expand(runner)
+        assert self.script.run_with is not None
+        self.script.run_with(runner)
         for command in self.afterwards:
             runner.run(command)
         return runner.finish()
@@ -157,7 +157,7 @@ class RunScript(Action):
     def carry_out(self, command: Command, request: Request, simulation: Simulation) -> CommandEnd:
         """Put the writes of a sent command into the simulation, and then do its wait or drain."""
         writer = self._write(command, request, simulation)
-        end = CommandEnd(command, request, tuple(writer.subjects))
+        end = CommandEnd(command, request, tuple(writer.changed_workloads))
         match command:
             case Sleep():
                 Wait(command.seconds).perform(simulation)
@@ -176,7 +176,7 @@ class RunScript(Action):
         """Make a command's changes in the simulation. The result lists what they affect."""
         grace_seconds = command.grace_seconds if isinstance(command, DeleteObjects) else None
         writer = SimulationWriter(simulation, request, grace_seconds, self.amend)
-        changes = request.changes
+        changes = request.relevant_writes
         # kubectl deletes pods one by one, so the first may be replaced before the last is deleted.
         # Both orders of events are possible, and `choose` picks one for this simulation.
         pods_deleted = sum(
@@ -232,13 +232,15 @@ class RunScript(Action):
                 subject=Uncertainty.DRAIN_OF_NEW_NODE.of(new_nodes[0]),
             )
             return end
-        plan = Maintenance(self.plane, world.initial.snapshot, nodes, options, timing=world.timing)
+        plan = Maintenance(
+            self.control_plane, world.initial.snapshot, nodes, options, timing=world.timing
+        )
         if self.amend_drain:
             plan = self.amend_drain(plan)
         # kubectl returns when the old pods are gone, and does not wait for their replacements.
         drain = Drain(plan, settles=False).perform(simulation)
         # The ending "waits" means that kubectl would wait for that node forever.
-        gives_up = all(node.ending != "waits" for node in drain.drained)
+        gives_up = all(node.outcome_code != "waits" for node in drain.node_drains)
         return replace(end, drain=(plan, drain), gives_up=gives_up)
 
     def _wait(
@@ -250,7 +252,7 @@ class RunScript(Action):
         start = world.now
         request = end.request
         for item in items:
-            is_met = make_wait_test(item, wait, simulation, self.plane)
+            is_met = make_wait_test(item, wait, simulation, self.control_plane)
             if is_met is None:
                 request.add_doubt(
                     f"a wait for {ObjectName.of(item)} is not simulated",
@@ -324,11 +326,11 @@ class _SimulatingRunner(CommandRunner):
         parts = command.parts(ScriptProgress(self.server, lambda: ends[-1].fails))
         for position, part in enumerate(parts):
             # `server()` takes a new snapshot, which only a part that names objects needs.
-            server = self.server() if part.selection.named else self._server
+            server = self.server() if part.selection.requested_objects else self._server
             request = part.send(server)
             if position == 0:  # the flags from kuberc are reported once for the whole command
-                notes = [*request.notes, *command.defaults.notes]
-                doubts = [*request.doubts, *command.defaults.doubts]
+                notes = [*request.notes, *command.default_flags.notes]
+                doubts = [*request.doubts, *command.default_flags.doubts]
                 request = replace(request, notes=notes, doubts=doubts)
             end = replace(action.carry_out(part, request, self._simulation), whole_command=command)
             ends.append(end)
@@ -364,9 +366,9 @@ def _collect_deferred_writes(ends: Sequence[CommandEnd]) -> dict[ObjectName, Wri
             other for other in ends[position:] if other.whole_command is not end.whole_command
         )
         may_affect_later = any(map(_depends_on_pods, later_ends))
-        for write in end.request.changes:
+        for write in end.request.relevant_writes:
             earlier_write = deferred.pop(write.name, None)
-            new = write.after.typed
+            new = write.after.typed_object
             if new is None or not (earlier_write or is_deferred(write)):
                 continue
             # The next run of a CronJob is always taken to come after the script.
@@ -385,4 +387,4 @@ def _collect_deferred_writes(ends: Sequence[CommandEnd]) -> dict[ObjectName, Wri
 
 def _depends_on_pods(end: CommandEnd) -> bool:
     """Return whether a command drains, changes a workload or waits, which other pods can affect."""
-    return bool(end.drain or end.subjects) or isinstance(end.command, WaitFor)
+    return bool(end.drain or end.changed_workloads) or isinstance(end.command, WaitFor)

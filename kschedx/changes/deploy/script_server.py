@@ -76,7 +76,7 @@ class ScriptServer(Server):
         It shows that the resource exists, since the garbage collector has not deleted it.
         """
         kind = named.kind
-        if not (isinstance(kind, Kind) and kind.custom) or self.input_has_any(kind.type):
+        if not (isinstance(kind, Kind) and kind.is_custom) or self.input_has_any(kind.type):
             return None
         owner = DeletedOwner(f"{kind.kind}.{kind.groups[0]}", named.namespace, named.name)
         owned_kinds: tuple[type[Object], ...] = (*WORKLOADS, Pod)
@@ -98,7 +98,7 @@ class ScriptServer(Server):
 
         That is so if the script has written it, if the input has it, or if Ready pods need it.
         """
-        if (contents := self.snapshot.contents_of(kind, namespace, name)) is not None:
+        if (contents := self.snapshot.written_config(kind, namespace, name)) is not None:
             return contents.exists
         if self.known.version_of_untyped(ObjectName(kind, namespace, name)).document:
             return True

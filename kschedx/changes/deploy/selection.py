@@ -45,11 +45,11 @@ _CATEGORIES: Final = {"all": "po rc svc ds deploy rs sts hpa cj jobs"}
 class Selection(Record):
     """The objects that one command names or selects."""
 
-    named: tuple[RequestedObject, ...]
+    requested_objects: tuple[RequestedObject, ...]
     namespace: str
     """The value of --namespace; empty for that of the context."""
-    labels: Selector = EVERYTHING
-    fields: tuple[tuple[str, bool, str], ...] = ()
+    label_selector: Selector = EVERYTHING
+    field_selector: tuple[tuple[str, bool, str], ...] = ()
     """For each part of --field-selector: the path, whether it must be equal, and the value."""
     all_namespaces: bool = False
     """Whether the command has --all-namespaces."""
@@ -76,9 +76,9 @@ class Selection(Record):
         return [stored[key] for key in sorted(stored) if self._matches(stored[key])]
 
     def _matches(self, item: Object) -> bool:
-        if not self.labels.matches(item.labels):
+        if not self.label_selector.matches(item.labels):
             return False
-        for path, must_be_equal, value in self.fields:
+        for path, must_be_equal, value in self.field_selector:
             actual = value_at(as_document(item), path) or ""
             if (actual == value) != must_be_equal:
                 return False
@@ -97,8 +97,8 @@ def parse_selection(
     With `needs_all`, a kind without a name needs --all or a selector, as in `kubectl delete pods`.
     Otherwise it means all its objects, as in `kubectl get pods`. Raises UsageError.
     """
-    label_selector = call.text("selector")
-    field_selector = call.text("field-selector")
+    label_selector = call.flag_text("selector")
+    field_selector = call.flag_text("field-selector")
     selects_many = bool(label_selector or field_selector or call.is_set("all"))
     if bool(words) == bool(manifests):  # both are given, or neither
         raise NoObjectError(f"{call.name} needs either objects or files with -f")
@@ -107,7 +107,7 @@ def parse_selection(
         raise UnreadableError("a name cannot be used with a selector or --all")
     if needs_all and not selects_many and not all(named.name for named in objects):
         raise NoObjectError(f"{call.name} needs a name, a selector or --all")
-    namespace = call.text("namespace")
+    namespace = call.flag_text("namespace")
     if namespace and any(named.namespace not in ("", namespace) for named in objects):
         raise UnreadableError("a manifest has another namespace than --namespace")
     in_all_namespaces = call.is_set("all-namespaces")
@@ -138,7 +138,7 @@ def _parse_objects(words: Sequence[str]) -> Iterator[RequestedObject]:
 
 
 def _parse_field_selector(text: str) -> Iterator[tuple[str, bool, str]]:
-    """Yield an entry of `Selection.fields` for each PATH=VALUE, PATH==VALUE or PATH!=VALUE."""
+    """Yield an entry of `Selection.field_selector` for each PATH=VALUE, PATH==VALUE or PATH!=VALUE."""
     for part in filter(None, text.split(",")):
         left_side, equals, value = part.partition("=")
         path = left_side.removesuffix("!")
@@ -176,7 +176,7 @@ def kind_named(word: str) -> Kind | OtherKind:
         long_name = SHORT_NAMES.get(name, name)
         if known_group := group_of_owner(long_name):
             return OtherKind(f"{long_name}.{known_group}", is_custom=True)
-    spellings = [spelling for known in ALL for spelling in (known.plural, *known.short)]
+    spellings = [spelling for known in ALL for spelling in (known.plural, *known.short_names)]
     similar = closest_names(name, spellings, 1)
     hint = did_you_mean(similar) or "write a custom kind with its group, as in kafkas.strimzi.io"
     raise UnreadableError(f"{safe_to_show(word)} is not a kind that kschedx knows", hint)

@@ -67,9 +67,9 @@ class ScriptRun(Scenario):
     """The simulation action that carries out the script's commands."""
     conditions: Conditions
     """The assumptions of the simulation, such as how long pods take to start."""
-    earlier: tuple[Action, ...] = ()
+    earlier_actions: tuple[Action, ...] = ()
     """Further actions of the simulation, which come before the script."""
-    later: tuple[Action, ...] = ()
+    later_actions: tuple[Action, ...] = ()
     """Further actions of the simulation, which come once the script's new pods have settled."""
     watched: frozenset[Owner] = frozenset()
     """The workloads whose fate is asked about, although no command may touch them."""
@@ -94,7 +94,7 @@ class ScriptRun(Scenario):
         """Return a copy in which `action` has other values for these fields."""
         return replace(self, action=replace(self.action, **fields))
 
-    def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
+    def with_amended_workload(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
         def amend_any(item: Workload) -> Workload:
             if self.action.amend:  # an earlier amendment still applies
                 item = self.action.amend(item)
@@ -114,13 +114,13 @@ class ScriptRun(Scenario):
         first, second = other.action.script, self.action.script
 
         def expand(runner: CommandRunner) -> None:
-            assert first.expand is not None
-            assert second.expand is not None
-            first.expand(runner)
+            assert first.run_with is not None
+            assert second.run_with is not None
+            first.run_with(runner)
             runner.run(Sleep(line=first.commands[-1].line, verb="sleep", seconds=seconds))
-            second.expand(runner)
+            second.run_with(runner)
 
-        both = replace(second, commands=(*first.commands, *second.commands), expand=expand)
+        both = replace(second, commands=(*first.commands, *second.commands), run_with=expand)
         return replace(self.with_action(script=both), snapshot=other.snapshot)
 
     def followed_by_store(self, items: Sequence[Object]) -> Self:
@@ -139,12 +139,12 @@ class ScriptRun(Scenario):
     def simulate(self, choices: Choices | None = None) -> SimulatedScript:
         # The empty Apply only records the moment at which the change begins.
         settle = Settle(self.until) if self.until else SettleNewPods()
-        actions = *self.earlier, Apply(()), self.action, settle, *self.later
+        actions = *self.earlier_actions, Apply(()), self.action, settle, *self.later_actions
         change = Change(actions, watched=self.watched, conditions=self.conditions)
         result = run(self.control_plane, self.snapshot, change, choices)
         simulated = SimulatedScript(self, result)
         world = result.world
-        if not (simulated.changes_cluster or any(end.is_stuck for end in simulated.ends)):
+        if not (simulated.changes_cluster or any(end.is_stuck for end in simulated.command_ends)):
             # The script changes nothing, so what is unknown about the cluster does not affect it.
             world.not_checked.clear()
             return simulated
@@ -153,17 +153,17 @@ class ScriptRun(Scenario):
         # Real pods may fare worse than simulated ones. That does not matter for a workload that is
         # stuck anyway.
         mark_uncertain_new_pods(
-            world, (owner for owner in affected if owner not in simulated.unfinished)
+            world, (owner for owner in affected if owner not in simulated.unfinished_workloads)
         )
         set_aside_undecided(world)
         return simulated
 
-    def whole(self, part: Simulated) -> SimulatedScript:
+    def whole_simulation(self, part: Simulated) -> SimulatedScript:
         """Return the whole simulation, given one that `cut_short_after` may have cut short."""
         simulated = SimulatedScript(self, part.result)
-        was_cut_short = self.action.ends_with and self.action.ends_with(simulated.ends[-1])
+        was_cut_short = self.action.ends_with and self.action.ends_with(simulated.command_ends[-1])
         full_script = self.with_action(ends_with=None)
-        if was_cut_short and simulated.ends[-1].command is not simulated.commands[-1]:
+        if was_cut_short and simulated.command_ends[-1].command is not simulated.commands[-1]:
             return full_script.simulate(part.world.choices.repeat())
         return replace(simulated, scenario=full_script)
 
@@ -188,7 +188,7 @@ class SimulatedScript(Record, dict=True):
         return self._script_end.commands
 
     @property
-    def ends(self) -> list[CommandEnd]:
+    def command_ends(self) -> list[CommandEnd]:
         """The result of each command that was carried out, or of each of its parts."""
         return self._script_end.ends
 
@@ -200,12 +200,12 @@ class SimulatedScript(Record, dict=True):
     @property
     def writes(self) -> list[Write]:
         """All writes, also to objects that the simulation does not track, such as Secrets."""
-        return [write for end in self.ends for write in end.writes]
+        return [write for end in self.command_ends for write in end.writes]
 
     @property
     def deletes(self) -> bool:
         """Whether a command deletes or evicts anything."""
-        return any(isinstance(end.command, DeleteObjects | DrainNodes) for end in self.ends)
+        return any(isinstance(end.command, DeleteObjects | DrainNodes) for end in self.command_ends)
 
     @property
     def may_roll_out(self) -> list[Object]:
@@ -218,7 +218,7 @@ class SimulatedScript(Record, dict=True):
         return [item for name, item in uncertain.items() if name not in rolling_out]
 
     @property
-    def deferred(self) -> Mapping[ObjectName, Write]:
+    def deferred_writes(self) -> Mapping[ObjectName, Write]:
         """The writes whose pods are simulated only after the script, such as that of a CronJob."""
         return self._script_end.deferred
 
@@ -229,7 +229,7 @@ class SimulatedScript(Record, dict=True):
         New nodes let stuck rollouts go on, whose later pods may preempt others.
         """
         has_new_nodes = bool(self.scenario.snapshot.what_if_nodes)
-        return has_new_nodes or any(end.has_changed_cluster for end in self.ends)
+        return has_new_nodes or any(end.has_changed_cluster for end in self.command_ends)
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
@@ -239,32 +239,36 @@ class SimulatedScript(Record, dict=True):
         return drain.effects if drain else self.result.effects
 
     @cached_property
-    def subjects(self) -> list[Owner]:
+    def changed_workloads(self) -> list[Owner]:
         """The workloads that the commands change, in order, without those that are `deferred`."""
-        owners = dict.fromkeys(owner for end in self.ends for owner in end.subjects)
-        return [owner for owner in owners if ObjectName(*owner) not in self.deferred]
+        owners = dict.fromkeys(
+            owner for end in self.command_ends for owner in end.changed_workloads
+        )
+        return [owner for owner in owners if ObjectName(*owner) not in self.deferred_writes]
 
     @cached_property
-    def unfinished(self) -> list[Owner]:
+    def unfinished_workloads(self) -> list[Owner]:
         """The changed workloads that do not get all their pods."""
-        return list(filter(self._is_unfinished, self.subjects))
+        return list(filter(self._is_unfinished, self.changed_workloads))
 
     def _is_unfinished(self, owner: Owner) -> bool:
         if (rollout := self._as_rollout(owner)) is not None:
             return not rollout.succeeds
-        effect = self.result.reader.effect(owner)
+        effect = self.result.effect_reader.effect_on(owner)
         return effect.after.min < effect.wanted
 
     @property
     def succeeds(self) -> bool:
-        is_stuck = self.unfinished or any(end.is_stuck for end in self.ends)
+        is_stuck = self.unfinished_workloads or any(end.is_stuck for end in self.command_ends)
         # A simulation that has not `settled` was cut off before its end.
         return self.world.settled and not is_stuck
 
     @property
     def may_be_unblocked(self) -> bool:
         """Whether a command whose effect is not simulated may let a stuck command complete."""
-        return any(end.request.is_undecided and end.awaited_in_vain is None for end in self.ends)
+        return any(
+            end.request.is_undecided and end.awaited_in_vain is None for end in self.command_ends
+        )
 
     def cut_short_after(self, is_last: Callable[[CommandEnd], bool]) -> SimulatedScript:
         """Return this simulation, cut short after the first command for which `is_last` is true.
@@ -272,7 +276,7 @@ class SimulatedScript(Record, dict=True):
         If commands follow that one, the script is simulated again, in the same order of events.
         """
         script = self.scenario.with_action(ends_with=is_last)
-        if any(map(is_last, self.ends[:-1])):
+        if any(map(is_last, self.command_ends[:-1])):
             return script.simulate(self.world.choices.repeat())
         return replace(self, scenario=script)
 
@@ -284,7 +288,7 @@ class SimulatedScript(Record, dict=True):
         A later command, such as a rollback, would otherwise hide why it is stuck.
         """
         rollouts = {}
-        for owner in self.subjects:
+        for owner in self.changed_workloads:
             run_so_far = self.cut_short_after(partial(_waits_in_vain, owner))
             if rollout := run_so_far._as_rollout(owner):
                 rollouts[owner] = rollout
@@ -303,7 +307,7 @@ class SimulatedScript(Record, dict=True):
         """
         script = self.scenario
         workloads = self.world.store.workloads
-        if owner not in self.subjects:
+        if owner not in self.changed_workloads:
             return None
         workload = workloads.get(owner)
         if not isinstance(workload, Rollable):
@@ -314,8 +318,8 @@ class SimulatedScript(Record, dict=True):
             (workload,),
             script.conditions.timing,
             recovery=script.conditions.recovery,
-            arrivals=script.conditions.arrivals,
-            also=tuple(filter(None, map(workloads.get, self.subjects))),
+            extra_pods_by_trigger=script.conditions.extra_pods_by_trigger,
+            other_workloads=tuple(filter(None, map(workloads.get, self.changed_workloads))),
             script=script,
         )
         return SimulatedRollout(rollout, self.result)
@@ -323,7 +327,7 @@ class SimulatedScript(Record, dict=True):
     def as_drain(self) -> SimulatedMaintenance | None:
         """Return all drains of this run as one, with the options of the last; None without any."""
         script = self.scenario
-        drains = [end.drain for end in self.ends if end.drain]
+        drains = [end.drain for end in self.command_ends if end.drain]
         if not drains:
             return None
         last_plan, last_drain = drains[-1]
@@ -340,10 +344,10 @@ class SimulatedScript(Record, dict=True):
         return SimulatedMaintenance(
             maintenance,
             self.result,
-            tuple(node for _, end in drains for node in end.drained),
+            tuple(node for _, end in drains for node in end.node_drains),
             tuple(event for _, end in drains for event in end.node_events),
             last_drain.operators,
-            frozenset().union(*(end.unfinished for _, end in drains)),
+            frozenset().union(*(end.unfinished_workloads for _, end in drains)),
             tuple(dict.fromkeys(doubt for _, end in drains for doubt in end.doubts)),
         )
 
@@ -365,15 +369,18 @@ class RolloutInScript(Rollout, kw_only=True):
             self.script,
             snapshot=self.snapshot,
             conditions=replace(self._conditions, never_ready=is_bound_to_fail),
-            earlier=(*self.script.earlier, *self._earlier_actions),
-            later=self._later_actions,
+            earlier_actions=(*self.script.earlier_actions, *self._earlier_actions),
+            later_actions=self._later_actions,
         )
 
-    def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
-        return replace(super().amended(owner, amend), script=self.script.amended(owner, amend))
+    def with_amended_workload(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
+        return replace(
+            super().with_amended_workload(owner, amend),
+            script=self.script.with_amended_workload(owner, amend),
+        )
 
     def changes_other_objects(self, result: Result) -> bool:
-        for end in SimulatedScript(self.script, result).ends:
+        for end in SimulatedScript(self.script, result).command_ends:
             for write in end.request.sent_writes:
                 if write.name != ObjectName(*self.owner) and not write.is_unchanged:
                     return True
@@ -387,8 +394,8 @@ class RolloutInScript(Rollout, kw_only=True):
             return result.continue_with(Apply((self.versions[-1],)), Settle())
         return result
 
-    def whole(self, part: Simulated) -> Simulated:
-        return self._adjusted_script.whole(part)
+    def whole_simulation(self, part: Simulated) -> Simulated:
+        return self._adjusted_script.whole_simulation(part)
 
 
 class DrainInScript(Maintenance, kw_only=True):
@@ -439,5 +446,5 @@ class DrainInScript(Maintenance, kw_only=True):
             return SimulatedMaintenance(self, simulated.result, (), (), operators, frozenset())
         return replace(drain, maintenance=self)
 
-    def whole(self, part: Simulated) -> Simulated:
-        return self._adjusted_script.whole(part)
+    def whole_simulation(self, part: Simulated) -> Simulated:
+        return self._adjusted_script.whole_simulation(part)

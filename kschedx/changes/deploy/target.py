@@ -78,14 +78,14 @@ class Target(Record):
     """
     place: Source | None
     """The file and line of the manifest; None if they are not known."""
-    change: WorkloadDifference
-    refused: tuple[InvalidField, ...] = ()
+    difference: WorkloadDifference
+    refused_fields: tuple[InvalidField, ...] = ()
     """The API server's refusals of values that conflict with the stored object or each other."""
-    overwrites: tuple[str, ...] = ()
+    overwritten_fields: tuple[str, ...] = ()
     """The fields that another field manager has set and that the manifest changes."""
-    conflicts: str = ""
-    """The apply that fails because of `overwrites`, such as "helm upgrade"; empty if none does."""
-    replaces: Object | None = None
+    conflicting_command: str = ""
+    """The apply that fails because of `overwritten_fields`, such as "helm upgrade"; empty if none does."""
+    replaced_object: Object | None = None
     """The object in the cluster that is deleted so that this one can be created in its place."""
     unread_controller: Owner | None = None
     """The custom workload that decides how this workload rolls out, if that was not read."""
@@ -108,7 +108,10 @@ class Target(Record):
     @property
     def is_autoscaled(self) -> bool:
         """Whether the number of replicas in `item` is an autoscaler's, and not the applied one."""
-        return self.scaling is not None and self.scaling.final != self.scaling.applied
+        return (
+            self.scaling is not None
+            and self.scaling.final_replicas != self.scaling.replicas_after_apply
+        )
 
     @property
     def is_bare_pod(self) -> bool:
@@ -128,9 +131,9 @@ class Target(Record):
         return None if self.unread_controller else as_rollable(self.item)
 
     @property
-    def dip(self) -> int | None:
+    def replicas_during_dip(self) -> int | None:
         """The replicas from the apply until an autoscaler raises them again; None if none drop."""
-        return self.scaling.dip if self.scaling else None
+        return self.scaling.replicas_during_dip if self.scaling else None
 
     def pods_in(self, world: World) -> list[LivePod]:
         """Return the target's pods in a simulated cluster."""
@@ -255,7 +258,7 @@ def start_obstacles(
     objects existed at that time.
     """
     # The set of systems is empty if they are not known, as when the nodes are made up.
-    nodes = () if world.snapshot.assumed_nodes else world.cluster.nodes.values()
+    nodes = () if world.snapshot.invented_node_count else world.cluster.nodes.values()
     operating_systems = frozenset(view.node.labels.get(OS_LABEL, "") for view in nodes)
     if "" in operating_systems:  # a node without the label may run any system
         operating_systems = frozenset()
@@ -263,11 +266,11 @@ def start_obstacles(
     obstacles_by_target = {}
     for target in targets:
         obstacles = _obstacles_of_target(target, world.snapshot, operating_systems)
-        gets_new_pods = target.change != SAME and replicas_of(target.item)
+        gets_new_pods = target.difference != SAME and replicas_of(target.item)
         if not (gets_new_pods and before_pods_start):
-            # An obstacle with a `need` is about another object, and not about the pod spec itself.
+            # An obstacle with a `need_kind` is about another object, and not about the pod spec itself.
             obstacles = [
-                obstacle for obstacle in obstacles if obstacle.is_certain and not obstacle.need
+                obstacle for obstacle in obstacles if obstacle.is_certain and not obstacle.need_kind
             ]
         if obstacles:
             obstacles_by_target[target.shown_name] = obstacles
@@ -295,9 +298,9 @@ def _is_doubt_of_earlier_runs(obstacle: StartObstacle, target: Target, cluster: 
     Each run is a new Job, but as for any workload, what it has always needed is assumed to exist.
     """
     cron_job = target.stored_cron_job
-    required = obstacle.requirement
-    if cron_job is None or required is None or not obstacle.is_unread:
+    required = obstacle.missing_object
+    if cron_job is None or required is None or not obstacle.is_object_unread:
         return False
-    if cluster.contents_of(required.kind, cron_job.namespace, required.name) is not None:
+    if cluster.written_config(required.kind, cron_job.namespace, required.name) is not None:
         return False  # the change writes that object
-    return required in requirements_met_by_running(cron_job, cluster.as_read or cluster)
+    return required in requirements_met_by_running(cron_job, cluster.before_changes or cluster)

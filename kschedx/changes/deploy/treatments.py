@@ -183,8 +183,10 @@ FIELDS: Final[Mapping[str, Mapping[str, Treatment]]] = {
 }
 """The treatment of each field, by API type. The types are named as in `api_fields.tsv`."""
 
-_POD_TEMPLATE_SCHEMA: Final = schema_of("apps/v1", "Deployment").of("spec").of("template")
-_METADATA_SCHEMA: Final = _POD_TEMPLATE_SCHEMA.of("metadata")
+_POD_TEMPLATE_SCHEMA: Final = (
+    schema_of("apps/v1", "Deployment").field_schema("spec").field_schema("template")
+)
+_METADATA_SCHEMA: Final = _POD_TEMPLATE_SCHEMA.field_schema("metadata")
 
 
 def treatment_at(schema: Schema, path: Sequence[str], of_kind: Treatment) -> Treatment:
@@ -195,7 +197,7 @@ def treatment_at(schema: Schema, path: Sequence[str], of_kind: Treatment) -> Tre
     treatment = of_kind
     for depth, key in enumerate(path):
         if key.startswith("["):  # an item of a list
-            schema = schema.item
+            schema = schema.item_schema
             continue
         if schema.type in FIELDS:
             treatment = FIELDS[schema.type].get(key) or _TOP_LEVEL_FIELDS.get(
@@ -208,5 +210,5 @@ def treatment_at(schema: Schema, path: Sequence[str], of_kind: Treatment) -> Tre
         elif schema is ANY and of_kind is Treatment.SIMULATED and key.lower().endswith("template"):
             schema = _POD_TEMPLATE_SCHEMA
         else:
-            schema = schema.of(key)
+            schema = schema.field_schema(key)
     return treatment

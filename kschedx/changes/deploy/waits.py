@@ -83,7 +83,7 @@ def why_wait_never_ends(item: Object, simulation: Simulation, plane: ControlPlan
             return Summary(f"pod {live.key} {why_not_removed(world, live)}")
         return why_pods_are_missing(world, world.store.workload_of(live) or Owner.of(live.pod))
     if isinstance(item, Rollable) and (
-        holding_setting := current_rollout(simulation, plane, item).held_by
+        holding_setting := current_rollout(simulation, plane, item).hold_reason
     ):
         return Summary(holding_setting)
     if isinstance(item, Workload):
@@ -108,7 +108,7 @@ def current_rollout(
 
 def _is_rolled_out(rollout: SimulatedRollout) -> bool:
     """Return whether `kubectl rollout status` ends, which it also does at a partition."""
-    return rollout.complete or bool(rollout.item.partition and rollout.held_by)
+    return rollout.complete or bool(rollout.item.partition and rollout.hold_reason)
 
 
 def _find_same_pod(world: World, pod: Pod) -> LivePod | None:

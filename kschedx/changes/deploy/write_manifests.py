@@ -76,7 +76,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
         for name in filter(server.fix_omits, self.known_absent):
             # If a tested fix omits a new object, that object does not exist. Without this entry,
             # omitting a Secret that lacks a needed key would seem to solve the problem.
-            request.rewritten[name.parts] = ConfigContents(exists=False, is_new=True)
+            request.written_configs[name.as_tuple] = ConfigContents(exists=False, is_new=True)
         return request
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
@@ -101,7 +101,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
             )
         named = replace(named, manifest=server.corrected(named.object_name, named.manifest))
         # For a kind that snapshots hold, the server itself refuses to create an object twice.
-        creates_twice = creates and server.is_known_to_exist(*named.object_name.parts)
+        creates_twice = creates and server.is_known_to_exist(*named.object_name.as_tuple)
         if creates_twice and named.type is None:
             raise RefusedError(
                 f"{named.object_name} exists already",
@@ -144,12 +144,12 @@ class WriteManifests(ChangingCommand, kw_only=True):
     def _write(self, named: RequestedObject, server: ScriptServer) -> Write:
         """Send one manifest to the server, and return the result. Raises RefusedError."""
         kind = named.kind
-        was_read = isinstance(kind, Kind) and named.type and server.snapshot.read(kind.type)
+        was_read = isinstance(kind, Kind) and named.type and server.snapshot.was_read(kind.type)
         if self.kubectl_verb is Verb.REPLACE and isinstance(kind, Kind) and was_read:
             self._find(named, kind, server)  # raises if there is no object to replace
         # An unknown custom kind may be cluster-scoped, and then needs no namespace.
         is_unknown_custom_kind = isinstance(kind, OtherKind) and kind.is_custom
-        if server.stored(named) is None and not is_unknown_custom_kind:
+        if server.find_stored(named) is None and not is_unknown_custom_kind:
             server.require_namespace(named)
         # The simulation does not follow the deletion of an object with the role MAY_CHANGE_PODS.
         # So `create` could wrongly find that such an object exists, and it is applied instead.
@@ -164,16 +164,16 @@ class WriteManifests(ChangingCommand, kw_only=True):
         self, write: Write, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         """Note which ConfigMaps, Secrets and keys exist after the write of an untracked object."""
-        assert write.named is not None
+        assert write.requested_object is not None
         for name in secrets_made_by_operator(write):
-            request.rewritten[name.parts] = ConfigContents(is_assumed=True)
+            request.written_configs[name.as_tuple] = ConfigContents(assumes_all_keys=True)
         if role is KindRole.REFERRED_TO:  # pods refer to the object, as to a ConfigMap
-            address = self._address(write.named, server)
+            address = self._address(write.requested_object, server)
             before = contents_before(address, server.snapshot)
             if before is None and write.name in self.known_absent:
                 before = ConfigContents(exists=False, is_new=True)
             replaces = self.kubectl_verb is not Verb.APPLY
-            request.rewritten[address] = contents_after(write, before, replaces=replaces)
+            request.written_configs[address] = contents_after(write, before, replaces=replaces)
 
     def _possible_refusals(
         self, write: Write, server: ScriptServer
@@ -194,7 +194,9 @@ class WriteManifests(ChangingCommand, kw_only=True):
             if port not in _DEFAULT_NODE_PORTS:
                 clause = f"the nodePort {port} of {write.name} is outside the usual range"
                 yield clause, Uncertainty.NODE_PORT.of(write.name, port)
-        is_new = self.kubectl_verb is Verb.CREATE or not server.is_known_to_exist(*write.name.parts)
+        is_new = self.kubectl_verb is Verb.CREATE or not server.is_known_to_exist(
+            *write.name.as_tuple
+        )
         if write.name.kind in CONFIG_KINDS and is_new:
             yield from _describe_full_quotas(write.name, server.snapshot)
 
@@ -219,8 +221,8 @@ def _describe_full_quotas(
     script has written.
     """
     plural = f"{name.kind.lower()}s"
-    kind_and_namespace = name.parts[:2]
-    written = sum(address[:2] == kind_and_namespace for address in cluster.rewritten)
+    kind_and_namespace = name.as_tuple[:2]
+    written = sum(address[:2] == kind_and_namespace for address in cluster.written_configs)
     for quota in cluster.in_namespace(ResourceQuota, name.namespace).values():
         for resource in (plural, f"count/{plural}"):
             if resource not in quota.spec.hard:
@@ -256,5 +258,5 @@ class DiffCommand(Command, kw_only=True):
                 return Request()
             # No difference was found, but the input lacks some of the fields to compare.
             if all(write.may_be_unchanged for write in writes):
-                return Request(interruption=why_it_fails, is_interruption_uncertain=True)
-        return Request(interruption=why_it_fails)
+                return Request(interruption_reason=why_it_fails, is_interruption_uncertain=True)
+        return Request(interruption_reason=why_it_fails)

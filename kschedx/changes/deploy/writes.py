@@ -103,7 +103,7 @@ class SimulationWriter(Record):
     """The grace period for the pods that the command deletes; None for that of each pod."""
     amend: Callable[[Workload], Workload] | None = None
     """A function with which a fix that is being tested changes each written workload."""
-    subjects: list[Owner] = field(default_factory=list)
+    changed_workloads: list[Owner] = field(default_factory=list)
     """The workloads that the command changes on purpose."""
     leaving_nodes: list[str] = field(default_factory=list)
     """The deleted nodes that Karpenter drains before it lets them go."""
@@ -124,7 +124,7 @@ class SimulationWriter(Record):
             self._write_pod(item, write)
         elif isinstance(item, Node):
             self._write_node(item, write)
-        elif isinstance(item, PersistentVolumeClaim) and write.before.typed is None:
+        elif isinstance(item, PersistentVolumeClaim) and write.before.typed_object is None:
             self._world.create_claims([item])
             self._react_to(item)
         elif isinstance(write, Deleted):
@@ -134,9 +134,9 @@ class SimulationWriter(Record):
             self._remove_other(item)
         else:
             self._put_other(item, write)
-        if isinstance(write.after.typed, Service):
+        if isinstance(write.after.typed_object, Service):
             pods = self._world.store.pods.in_namespace(item.namespace)
-            if not any(live.ready and selects(write.after.typed, live.pod) for live in pods):
+            if not any(live.ready and selects(write.after.typed_object, live.pod) for live in pods):
                 self.request.services_without_pods.append(key_of(item))
         if isinstance(write, Deleted) and not (orphans_dependents(write) or isinstance(item, Pod)):
             self._after_deletion(item)
@@ -153,18 +153,18 @@ class SimulationWriter(Record):
                     self._write_workload(item, Deleted(Version(item)))
         for write in filter(changes_data, self.request.untracked_writes):
             self._restart_as_reloader(write)
-        if self.request.rewritten or self.request.may_gain_objects:
+        if self.request.written_configs or self.request.may_gain_objects:
             snapshot = world.snapshot
-            rewritten = {**snapshot.rewritten, **self.request.rewritten}
+            rewritten = {**snapshot.written_configs, **self.request.written_configs}
             namespaces = snapshot.may_gain_objects | self.request.may_gain_objects
             world.cache.set_snapshot(
-                replace(snapshot, rewritten=rewritten, may_gain_objects=namespaces)
+                replace(snapshot, written_configs=rewritten, may_gain_objects=namespaces)
             )
             retry_starts(world)  # a pod that has lacked a ConfigMap or Secret may start now
-            supplied = world.initial.unready.supplied_in(world.snapshot)
-            self.request.supplied_pods.extend(live.key for live in supplied)
+            supplied = world.initial.unready_pods.pods_unblocked_in(world.snapshot)
+            self.request.pods_given_config.extend(live.key for live in supplied)
             world.watched.update(filter(None, map(world.initial.store.workload_of, supplied)))
-        for kind_name, namespace, name in self.request.rewritten:
+        for kind_name, namespace, name in self.request.written_configs:
             if kind_name == ServiceAccount.kind_name:
                 self._react_to(ServiceAccount(metadata=ObjectMeta(name=name, namespace=namespace)))
 
@@ -177,10 +177,10 @@ class SimulationWriter(Record):
         getting_new_pods = {
             other.name
             for other in self.request.writes
-            if other.starts_rollout or other.before.typed is None
+            if other.starts_rollout or other.before.typed_object is None
         }
         # The workloads that the script has changed must be seen in their current versions.
-        changed_workloads = filter(None, map(world.store.workloads.get, world.subjects))
+        changed_workloads = filter(None, map(world.store.workloads.get, world.target_workloads))
         cluster = world.snapshot.with_objects(changed_workloads)
         for item in workloads_reloaded_by(write, cluster):
             name = ObjectName.of(item)
@@ -233,8 +233,8 @@ class SimulationWriter(Record):
                 self._delete_other(garbage)
 
     def _add_subject(self, owner: Owner) -> None:
-        self.subjects.append(owner)
-        self._world.subjects.add(owner)
+        self.changed_workloads.append(owner)
+        self._world.target_workloads.add(owner)
 
     def _write_workload(self, item: Workload, write: Write) -> None:
         """Create, update or delete a workload."""
@@ -263,7 +263,7 @@ class SimulationWriter(Record):
             DeleteWorkload(owner).perform(self.simulation)
             return
 
-        old = write.before.typed
+        old = write.before.typed_object
         was_resized = isinstance(old, Workload) and old.replicas != item.replicas
         # A simulated Job only replaces the pods that it loses, unless it is marked as new.
         if old is None or (item.runs_to_completion and was_resized):
@@ -308,7 +308,7 @@ class SimulationWriter(Record):
             if is_control_plane(node):  # etcd may lose its quorum, or the last API server may go
                 stop_without_majority(self._world)
             return
-        put_node_action(node, write.before.typed).perform(self.simulation)
+        put_node_action(node, write.before.typed_object).perform(self.simulation)
 
     def _write_pod(self, pod: Pod, write: Write) -> None:
         world = self._world
@@ -322,12 +322,12 @@ class SimulationWriter(Record):
             return
         if pod.metadata.controller is None:
             self._add_subject(Owner(BARE_POD, pod.namespace, pod.name))
-        if write.before.typed is None:
+        if write.before.typed_object is None:
             pod = world.admission.admit_pod(pod)
             if refusal := world.admission.refusal(world.views.of(pod), None):
                 raise RefusedPodError(write, refusal)
             # A pod with a nodeName bypasses the scheduler. The None says that it has no owner.
-            if pod.spec.node_name or not world.create(pod, None):
+            if pod.spec.node_name or not world.create_pod(pod, None):
                 self.request.add_doubt(
                     f"the creation of pod {pod.key} is not simulated",
                     subject=Uncertainty.POD_CREATION.of(pod.key),
@@ -340,7 +340,7 @@ class SimulationWriter(Record):
     def _delete_pod(self, live: LivePod) -> None:
         self.leaving_pods.append(live)
         if live.terminating and self.grace_seconds == 0:  # as with `kubectl delete --force`
-            self._world.remove(live.key)
+            self._world.remove_pod(live.key)
         else:
             self._world.delete(live.key, by=Disruption.DELETED, grace_seconds=self.grace_seconds)
 
@@ -357,9 +357,9 @@ class SimulationWriter(Record):
         live = world.update_pod(live, pod)
         # With other labels, the pod may count towards other disruption budgets.
         self.simulation.disruption.update_namespace(pod.namespace)
-        if live.terminating and had_finalizers and not world.is_dead(live.node):
+        if live.terminating and had_finalizers and not world.is_node_dead(live.node):
             # The update may have removed the finalizers that kept the pod.
-            world.remove(live.key)
+            world.remove_pod(live.key)
         elif not (live.node or live.terminal):
             # The scheduler tries a Pending pod again after an update.
             world.queue.remove(live.key)
@@ -371,7 +371,7 @@ class SimulationWriter(Record):
         if isinstance(item, PodDisruptionBudget):
             self.simulation.disruption.update_namespace(item.namespace, [item])
             return
-        if isinstance(item, PersistentVolume) and write.before.typed is None:
+        if isinstance(item, PersistentVolume) and write.before.typed_object is None:
             item = replace(item, status=PersistentVolumeStatus(phase="Available"))
         world.set_objects([item])
         if isinstance(item, StorageClass):
@@ -453,7 +453,7 @@ class SimulationWriter(Record):
         if isinstance(item, Namespace):
             self._collect_garbage(lambda other: other.namespace == item.name, item.name)
             # The empty name stands for all ConfigMaps or Secrets of the namespace.
-            self.request.rewritten.update(
+            self.request.written_configs.update(
                 {(kind, item.name, ""): ConfigContents(exists=False) for kind in CONFIG_KINDS}
             )
         self._remove_other(item)
@@ -502,7 +502,7 @@ class SimulationWriter(Record):
 
         # Any other object, such as a StorageClass, may let the scheduler place a Pending pod.
         if not isinstance(item, _ADMISSION_KINDS):
-            for key in sorted(world.cache.waiting):
+            for key in sorted(world.cache.pending_pods):
                 world.queue.remove(key)
                 world.enqueue(world.store.pods[key])
 

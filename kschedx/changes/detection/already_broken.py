@@ -39,12 +39,14 @@ def broken_workloads(result: ChangeResult, script: SimulatedScript) -> tuple[Bro
     A workload is left out if a risk says that it gets stuck, or if its fate is not known.
     """
     world = script.world
-    written = (Owner.of(write.before.typed) for write in script.writes if write.before.typed)
+    written = (
+        Owner.of(write.before.typed_object) for write in script.writes if write.before.typed_object
+    )
     touched = {*(effect.owner for effect in result.effects), *world.watched, *written}
     touched -= {*result.rolled_out_later}
     troubled = [
         workload
-        for owner in sorted(touched & world.store.workloads.keys() - {*script.unfinished})
+        for owner in sorted(touched & world.store.workloads.keys() - {*script.unfinished_workloads})
         if (workload := _if_troubled(owner, world.initial))
     ]
     assessment = result.assessment
@@ -79,7 +81,7 @@ def _orders_of_events(result: ChangeResult, script: SimulatedScript) -> list[Sim
     """Return `script`, and the other simulations of it that have come to rest."""
     others = [run for run in map(as_script_run, result.runs) if run and run is not script]
     # A large cluster may get only one run. But broken workloads often wait for the same room.
-    if not (others or result.search.complete) and result.options.order == "both":
+    if not (others or result.order_search.complete) and result.options.event_order == "both":
         others = [script.scenario.simulate(Choices(takes_last_option=True))]
     return [script, *(run for run in others if run.world.settled)]
 
@@ -147,14 +149,14 @@ def _why_stuck(owner: Owner, ended: Result, script: SimulatedScript) -> str:
     """Return a clause on the cause, for a workload that `_lacks_pods` after a simulation."""
     world = ended.world
     if rollout := _as_rollout(owner, ended, script):
-        summary = DeadlockCause(rollout, describe(rollout), new_pod=None).summary()
+        summary = DeadlockCause(rollout, describe(rollout), blocking_new_pod=None).summary()
         pod = rollout.stuck_pod
     else:
         pod = next((live for live in active_pods_of(owner, world.store) if not live.node), None)
         if pod is not None:
             summary = pending_summary(evidence_with_autoscaler(world, pod), f"pod {pod.pod.name}")
         elif obstacle := _start_obstacle(owner, world):
-            summary = Summary(obstacle.clause, symptom=f"its pod {obstacle.predicate}")
+            summary = Summary(obstacle.clause, symptom=f"its pod {obstacle.verb_phrase}")
         else:
             refusal = world.blocked.reasons[owner]
             summary = Summary(refusal.message, symptom="its new pod is refused")
@@ -168,8 +170,8 @@ def _is_sure_to_recover(owner: Owner, result: ChangeResult) -> bool:
     # Whether a pod that has failed does better after a restart depends on the application.
     stored = world.initial.store.workloads[owner]
     has_same_template = stored.templates == world.store.workloads[owner].templates
-    unready = world.initial.unready
-    supplied = unready.supplied_in(world.snapshot)
+    unready = world.initial.unready_pods
+    supplied = unready.pods_unblocked_in(world.snapshot)
     has_unknown_fault = any(live not in supplied for live in unready.failing_pods_of(owner))
     may_fail_again = has_same_template and has_unknown_fault
     return not may_fail_again and result.assessment.verdict is not Verdict.NOT_CHECKED

@@ -17,8 +17,8 @@ def assess(scenario: Scenario, options: AssessmentOptions | None = None) -> Chan
     pods are simulated afterwards.
     """
     result = simulate_orders(scenario, options or AssessmentOptions(), find_issues)
-    script = as_script_run(result.worst)
-    if script is None or not script.deferred:
+    script = as_script_run(result.worst_run)
+    if script is None or not script.deferred_writes:
         return result
     # Imported here, because most changes do not need this module.
     from kschedx.changes.detection.deferred import with_deferred_objects

@@ -50,10 +50,12 @@ def assumptions_of(
         assumed = FieldTreatments(write, before).changes_with_treatment(Treatment.ASSUMED)
         if _is_known_change(write, before):
             fields.setdefault(write.name, {}).update(dict.fromkeys(map(_field_name, assumed)))
-        if isinstance(write.after.typed, PodOwner | Pod):
+        if isinstance(write.after.typed_object, PodOwner | Pod):
             # Of an object that is written several times, compare the first and the last version.
-            oldest = versions[write.name][0] if write.name in versions else write.before.typed
-            versions[write.name] = oldest, write.after.typed
+            oldest = (
+                versions[write.name][0] if write.name in versions else write.before.typed_object
+            )
+            versions[write.name] = oldest, write.after.typed_object
     assumptions = []
     for name in dict.fromkeys((*versions, *fields)):
         assumption = _assumption_about(
@@ -73,9 +75,9 @@ def _is_known_change(write: Write, before: Snapshot) -> bool:
     is_edit = not write.after.document  # such as a patch, which names only what it changes
     if was_compared or is_edit:
         return True
-    if write.after.typed is not None:
-        return before.read(type(write.after.typed), write.name.namespace)
-    return before.has_listed(write.name.kind, write.name.namespace)
+    if write.after.typed_object is not None:
+        return before.was_read(type(write.after.typed_object), write.name.namespace)
+    return before.has_listed_untyped(write.name.kind, write.name.namespace)
 
 
 def _field_name(change: FieldChange) -> str:

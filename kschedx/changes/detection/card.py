@@ -30,8 +30,8 @@ def main_summary(result: ChangeResult) -> Summary | None:
     summaries = result.summaries
     risks = [risk for part in summaries for risk in result.risks_of(part)]
     if risks:
-        worst = min(risks, key=lambda risk: risk.order)
-        return summaries[worst.part]
+        worst = min(risks, key=lambda risk: risk.sort_key)
+        return summaries[worst.change_part]
     if len(summaries) == 1:
         return next(iter(summaries.values()))
     return summaries.get(DRAIN)
@@ -52,7 +52,7 @@ def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
     are_dips_shown = any(risk.effect for risk in assessment.risks)
     # A rollout that is only held has the same drop as one that is OK.
     is_usual = all(risk.code is RiskCode.HELD for risk in assessment.risks)
-    rows += (replace(row, is_detail=are_dips_shown or is_usual) for row in summary.dips)
+    rows += (replace(row, is_detail=are_dips_shown or is_usual) for row in summary.dip_rows)
     if world.failed_nodes:
         losing_pods = {effect.owner for effect in result.effects if effect.ends_with_fewer_pods}
         rows += already_failing_rows(map(str, already_failing_workloads(world) - losing_pods))
@@ -95,9 +95,9 @@ def _notes(result: ChangeResult) -> Iterator[str]:
     """Yield the texts of the card's Note rows."""
     commands = result.commands
     yield from dict.fromkeys(note for command in commands for note in command.end.request.notes)
-    # All commands of a script share one `run`.
-    deletes = bool(commands and commands[0].run.deletes)
-    if result.writes or result.before.dry_runs is not None:
+    # All commands of a script share one `simulated_script`.
+    deletes = bool(commands and commands[0].simulated_script.deletes)
+    if result.writes or result.before.dry_run_answers is not None:
         from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policy_notes
 
         yield from dry_run_notes(result.writes, result.before, deletes=deletes)
@@ -118,7 +118,7 @@ def outlook_of(result: ChangeResult) -> str:
         return ""  # a controller takes the change back, so the simulated state does not last
     # For a held rollout, a Harm row already says after how many pods it stops.
     main = None if _is_held_and_cannot_restart(result) else main_summary(result)
-    sentences = [(main or Summary()).outlook, result.flow]
+    sentences = [(main or Summary()).outlook, result.script_flow_text]
     if not any(risk.effect for risk in risks) and (dip := dip_clause(result.effects)):
         sentences.append(as_sentence(dip))
     return " ".join(filter(None, sentences))

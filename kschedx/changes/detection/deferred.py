@@ -31,13 +31,13 @@ from kschedx.replay.apiserver.write import Write
 
 def with_deferred_objects(result: ChangeResult, script: SimulatedScript) -> ChangeResult:
     """Return the result of a script, with the risks, doubts and notes of its deferred objects."""
-    plane = result.plane
+    plane = result.control_plane
     kueue_writes = {
         write.name: write
         for write in result.writes
-        if write.after.typed and BY_TYPE[type(write.after.typed)] in KUEUE
+        if write.after.typed_object and BY_TYPE[type(write.after.typed_object)] in KUEUE
     }
-    writes = {**kueue_writes, **script.deferred}
+    writes = {**kueue_writes, **script.deferred_writes}
     cluster = _undo_writes(writes.values(), script.result.snapshot)
     items = (write.item for write in writes.values())
     if all(isinstance(item, PodOwner) and item.runs_on_schedule for item in items):
@@ -50,17 +50,19 @@ def with_deferred_objects(result: ChangeResult, script: SimulatedScript) -> Chan
         cluster = without_pods_of([*started, *running], cluster)
     plan = plan_writes(writes, cluster, plane.server)
     # The plan is made while these pods exist, because they show what their operator adds to pods.
-    deleted_pods = tuple(pod for end in script.ends for pod in end.request.deferred_deletions)
+    deleted_pods = tuple(
+        pod for end in script.command_ends for pod in end.request.deferred_deletions
+    )
     if deleted_pods:
         plan = replace(plan, pruned=deleted_pods)
     options = replace(result.options, before=result.before)
     analysis = NewPodAnalysis(ManifestApply.of(plan, plane).simulate(), options)
     issues = assess_workloads(analysis).issues
     failing = {origin_of(issue).object for issue in issues if issue.topic.prevents_scheduling}
-    rolled_out = [target for target in plan.targets if target.change == CHANGED]
+    rolled_out = [target for target in plan.targets if target.difference == CHANGED]
     issues = (*issues, *_doubts_about_waits(deleted_pods, rolled_out))
     notes = plan.notes_on_limits(failing)
-    refused_anyway = result.next_runs.refused_anyway if result.next_runs else ()
+    refused_anyway = result.next_cron_job_runs.refused_anyway if result.next_cron_job_runs else ()
     without_room = list(dict.fromkeys((*analysis.without_room_anyway, *refused_anyway)))
     if without_room:
         names = join_few_names(list(map(str, without_room)))
@@ -94,6 +96,6 @@ def _doubts_about_waits(
 
 def _undo_writes(writes: Collection[Write], cluster: Snapshot) -> Snapshot:
     """Return the cluster with the written objects as they were before the script."""
-    created = [write.item for write in writes if write.before.typed is None]
+    created = [write.item for write in writes if write.before.typed_object is None]
     cluster = delete_objects(without_pods_of(created, cluster), created)
-    return cluster.with_objects(filter(None, (write.before.typed for write in writes)))
+    return cluster.with_objects(filter(None, (write.before.typed_object for write in writes)))

@@ -4,7 +4,7 @@ With --dry-run=server, kschedx tries the writes on the real API server. The note
 server's warnings, and say what the dry runs did not test. Without that option, one note says which
 policies or webhooks would see the change.
 
-A snapshot's `dry_runs` is None without that option.
+A snapshot's `dry_run_answers` is None without that option.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -45,7 +45,7 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
 
     `deletes` says whether the change deletes anything, which no dry run tests.
     """
-    if cluster.dry_runs is None:
+    if cluster.dry_run_answers is None:
         return
     warnings = (
         (write.name, text)
@@ -57,9 +57,9 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
         yield f'for {without_api_group(name)}, the API server warns "{text}"'
 
     # For each object, a clause on why the server refuses its pods; empty if it does not.
-    pod_refusals = {write.name: write.dry_run.confirmation for write in writes}
-    for name_parts, dry_run in cluster.next_pods.items():
-        # `next_pods` are dry runs of one more pod of a workload. A refused one has `pod_codes`.
+    pod_refusals = {write.name: write.dry_run.confirmed_pod_refusal for write in writes}
+    for name_parts, dry_run in cluster.next_pod_dry_runs.items():
+        # `next_pod_dry_runs` are dry runs of one more pod of a workload. A refused one has `pod_codes`.
         if dry_run.pod_codes:
             pod_refusals[ObjectName(*name_parts)] = dry_run.pod_refusal
     refused = (name for name, clause in pod_refusals.items() if clause)
@@ -92,7 +92,7 @@ def _name_untested(
 
 def _repeats_refusal(warning: str, write: Write) -> bool:
     """Return whether a warning of Pod Security says the same as the refusal of the write's pod."""
-    return "PodSecurity" in warning and "PodSecurity" in write.dry_run.confirmation
+    return "PodSecurity" in warning and "PodSecurity" in write.dry_run.confirmed_pod_refusal
 
 
 def unasked_policy_notes(writes: Iterable[Write], cluster: Snapshot) -> Iterator[str]:
@@ -104,7 +104,7 @@ def unasked_policy_notes(writes: Iterable[Write], cluster: Snapshot) -> Iterator
         *cluster.all(ValidatingAdmissionPolicy).values(),
         *cluster.all(ValidatingWebhookConfiguration).values(),
     ]
-    if cluster.dry_runs is not None or not validators:
+    if cluster.dry_run_answers is not None or not validators:
         return
     requests = [request for write in writes for request in _requests_of(write)]
     names = sorted(item.name for item in validators if _sees_any(item, requests, cluster))
@@ -128,19 +128,19 @@ def _requests_of(write: Write) -> Iterator[_Request]:
     """Yield the request that a write sends, and the creation of the new pods that follow it."""
     if write.is_unchanged or isinstance(write, Deleted):
         return
-    named = write.named or RequestedObject.of(write.item)
+    named = write.requested_object or RequestedObject.of(write.item)
     name = write.name
     labels = metadata_of(write.after.document).metadata.labels
     resources = kind_spellings(name.kind.partition(".")[0])
-    if write.before.typed or write.before.document:
+    if write.before.typed_object or write.before.document:
         operations = ["UPDATE"]
-    elif write.after.typed:
+    elif write.after.typed_object:
         operations = ["CREATE"]
     else:  # snapshots do not hold this kind, so the object may or may not exist
         operations = ["CREATE", "UPDATE"]
     for operation in operations:
         yield _Request(operation, named.group, resources, name.namespace, labels)
-    old = write.before.typed
-    new = write.after.typed
+    old = write.before.typed_object
+    new = write.after.typed_object
     if isinstance(new, PodOwner) and (old is None or templates_of(old) != templates_of(new)):
         yield _Request("CREATE", "", ["pods"], name.namespace, new.template.metadata.labels)

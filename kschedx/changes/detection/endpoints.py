@@ -85,22 +85,24 @@ class Endpoints(Record, dict=True):
         risks = [issue for issue in self.change.issues_of_parts if isinstance(issue, Risk)]
         stuck = {risk.workload for risk in risks if risk.code is RiskCode.STUCK and risk.is_certain}
         stuck.update(origin.object for _, origin in self.change.obstacles)
-        down = {risk.workload for risk in risks if risk.effect and risk.effect.goes_down}
+        down = {risk.workload for risk in risks if risk.effect and risk.effect.has_outage}
         return frozenset(filter(None, stuck - down))
 
     def _active_pods(self, namespace: str) -> list[tuple[ObjectName, LivePod]]:
         """Return the active pods of a namespace after the simulation, each with its workload."""
-        pods = self.change.placed.world.store.pods.in_namespace(namespace)
+        pods = self.change.placement_result.world.store.pods.in_namespace(namespace)
         return [(self.workload_of(live.pod), live) for live in pods if live.active]
 
     def workload_of(self, pod: Pod) -> ObjectName:
-        store = self.change.placed.world.store
+        store = self.change.placement_result.world.store
         return ObjectName(*store.top_owner(owner_of(pod.metadata) or Owner.of(pod)))
 
     @cached_property
     def _targets(self) -> Mapping[ObjectName, Target]:
         """The workloads that the change writes, unless the API server refuses them."""
-        return {target.shown_name: target for target in self.change.targets if not target.refused}
+        return {
+            target.shown_name: target for target in self.change.targets if not target.refused_fields
+        }
 
     def _successor(self, name: ObjectName, pod: Pod) -> Backend:
         """Return the pod that replaces `pod` in a rollout which the simulation has left out.
@@ -120,10 +122,10 @@ class Endpoints(Record, dict=True):
     def _workload_after(self, name: ObjectName) -> Workload | None:
         if name in self._targets:
             return self._targets[name].workload
-        return self.change.placed.world.store.workloads.get(Owner(*name.parts))
+        return self.change.placement_result.world.store.workloads.get(Owner(*name.as_tuple))
 
     def _workload_before(self, name: ObjectName) -> Workload | None:
-        return stored_workload(Owner(*name.parts), self.change.before)
+        return stored_workload(Owner(*name.as_tuple), self.change.before)
 
     def revision_label(self, name: ObjectName) -> str:
         """Return the key of a workload's revision label, such as "pod-template-hash"; else ""."""
@@ -143,7 +145,7 @@ class Endpoints(Record, dict=True):
 
         The controller then lets go of the pod, and creates a new one.
         """
-        store = self.change.placed.world.store
+        store = self.change.placement_result.world.store
         live = store.pods.get(pod.key)
         if live is None or live.owner is None or live.pod.labels == pod.labels:
             return False
@@ -178,7 +180,7 @@ class Endpoints(Record, dict=True):
             return {}
         changed = set[str]()
         # If the pod itself is still there, the change may have relabelled it.
-        for live in self.change.placed.world.store.pods.with_keys([pod.key]):
+        for live in self.change.placement_result.world.store.pods.with_keys([pod.key]):
             if live.pod.metadata.creation_timestamp == pod.metadata.creation_timestamp:
                 changed |= _differing_keys(pod.labels, live.pod.labels)
         if old and new:
@@ -222,7 +224,7 @@ class Endpoints(Record, dict=True):
             return True
         # The controller marks its Services with an annotation. A snapshot file lacks that, and the
         # Service is then taken to be the controller's, as hardly any other would select this hash.
-        document = self.change.before.original(service)
+        document = self.change.before.original_document(service)
         annotations = value_at(document, "metadata.annotations") or {}
         return document is not None and rollable.service_annotation not in annotations
 
@@ -233,7 +235,7 @@ class Endpoints(Record, dict=True):
     def declared_ports(self, spec: PodSpec) -> dict[str, list[DeclaredPort]]:
         """Return all ports that have each `port_key`. A targetPort leads to the first of them."""
         containers = list(spec.containers)
-        if self.change.plane.server.minor >= _FIRST_MINOR_WITH_SIDECAR_PORTS:
+        if self.change.control_plane.server.minor >= _FIRST_MINOR_WITH_SIDECAR_PORTS:
             containers += (
                 init_container
                 for init_container in spec.init_containers
@@ -265,8 +267,10 @@ class Endpoints(Record, dict=True):
         from kschedx.model.ecosystem.operator_pods import POD_RULES  # a large table
 
         kind = workload.kind.partition(".")[0]
-        has_rules = any(name == kind and rules.container for (_, name), rules in POD_RULES.items())
-        return bool(self.change.before.assumed_nodes) and has_rules
+        has_rules = any(
+            name == kind and rules.main_container_name for (_, name), rules in POD_RULES.items()
+        )
+        return bool(self.change.before.invented_node_count) and has_rules
 
     def injected_ports(self, pod: Pod) -> Set[str]:
         """Return the `port_key`s of a real pod's injected containers, which its template lacks."""

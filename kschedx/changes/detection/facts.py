@@ -76,7 +76,7 @@ class JobNotAdmitted(RiskFacts):
 class RefusedChange(RiskFacts):
     """A field whose new value the API server refuses for the stored object."""
 
-    refused: InvalidField
+    refused_field: InvalidField
 
 
 class UnservedKind(RiskFacts):
@@ -126,7 +126,7 @@ class BudgetNeverAllows(RiskFacts):
     """A disruption budget allows no eviction, even if all its pods are Ready."""
 
     budget: PodDisruptionBudget
-    pods: int
+    pod_count: int
     """The number of pods that the budget covers."""
 
 

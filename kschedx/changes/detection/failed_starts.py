@@ -41,7 +41,7 @@ def new_start_obstacles(
             continue
         obstacles = obstacles_by_target[target.shown_name]
         keeps_templates = target.before and templates_of(target.before) == templates_of(target.item)
-        if target.change == SAME and keeps_templates and not as_it_stands:
+        if target.difference == SAME and keeps_templates and not as_it_stands:
             continue
         certain = [obstacle for obstacle in obstacles if obstacle.is_certain]
         if certain:
@@ -52,7 +52,7 @@ def new_start_obstacles(
 
 def doubt_code(obstacle: StartObstacle) -> DoubtCode:
     """Return the code of the doubt under which an uncertain obstacle is reported."""
-    return DoubtCode.REFERENCE if obstacle.need else DoubtCode.MAY_NOT_START
+    return DoubtCode.REFERENCE if obstacle.need_kind else DoubtCode.MAY_NOT_START
 
 
 def start_topic(obstacle: StartObstacle) -> RiskTopic:
@@ -68,23 +68,29 @@ def describe_start_obstacle(name: ObjectName, obstacle: StartObstacle) -> RiskOr
         name,
         f"{subject} {certainty_verb(is_certain=obstacle.is_certain)} not {verb}",
         obstacle.clause,
-        (_READ_KEYS_NOTE,) if obstacle.is_unread else (),
-        suspects=suspects.fields_for_obstacle(obstacle),
+        (_READ_KEYS_NOTE,) if obstacle.is_object_unread else (),
+        suspect_fields=suspects.fields_for_obstacle(obstacle),
         about=_finding_subject(obstacle),
         grounds=grounds.of_start_obstacle(obstacle),
     )
     if obstacle.intended_value:
         return replace(origin, facts=MistypedValue(obstacle.path[-1], obstacle.intended_value))
-    if obstacle.is_certain and obstacle.requirement:
-        left_out = obstacle.requirement if obstacle.is_key_left_out else None
-        return replace(origin, facts=MissingKey(name, obstacle.keys, left_out))
+    if obstacle.is_certain and obstacle.missing_object:
+        left_out = obstacle.missing_object if obstacle.is_key_left_out else None
+        return replace(origin, facts=MissingKey(name, obstacle.key_mismatch, left_out))
     return origin
 
 
 def obstacle_details(obstacle: StartObstacle) -> tuple[object, ...]:
     """Return the values that tell a doubt about this obstacle from one about another."""
     place = obstacle.container, obstacle.path
-    return *place, obstacle.need, obstacle.requirement, obstacle.value, obstacle.is_unread
+    return (
+        *place,
+        obstacle.need_kind,
+        obstacle.missing_object,
+        obstacle.value,
+        obstacle.is_object_unread,
+    )
 
 
 def _finding_subject(obstacle: StartObstacle) -> str:
@@ -92,4 +98,6 @@ def _finding_subject(obstacle: StartObstacle) -> str:
     if obstacle.path[:1] == ("resources",):
         # The baseline files of `check` identify such a finding by its container alone.
         return obstacle.container
-    return " ".join((obstacle.container, *obstacle.path, str(obstacle.requirement or ""))).strip()
+    return " ".join(
+        (obstacle.container, *obstacle.path, str(obstacle.missing_object or ""))
+    ).strip()

@@ -34,7 +34,7 @@ def fragility_of(risk: Risk, world: World) -> Fragility:
     loses_ready_pods = risk.code in (RiskCode.OUTAGE, RiskCode.NO_MAJORITY, RiskCode.PREEMPTION)
     if effect is None or not loses_ready_pods:
         return Fragility.OTHER
-    if not effect.goes_down or workload_kind(effect.owner.kind).runs_to_completion:
+    if not effect.has_outage or workload_kind(effect.owner.kind).runs_to_completion:
         return Fragility.DIPS
     return Fragility.SINGLE_REPLICA if effect.wanted == 1 else Fragility.GOES_DOWN
 
@@ -43,7 +43,7 @@ def _fragility_of_loss(effect: Effect, world: World) -> Fragility:
     """Classify a workload that ends with fewer Ready pods than it had and wants."""
     if effect.owner.kind == BARE_POD or why_workload_failed(world, effect.owner):
         return Fragility.ENDS
-    if effect.ends_down:
+    if effect.ends_with_no_ready_pod:
         return Fragility.STAYS_DOWN
     workload = world.store.workloads.get(effect.owner)
     if lacks_majority(workload, effect.after.min, effect.before):

@@ -49,12 +49,12 @@ def _stated_times(result: ChangeResult) -> dict[Owner, float]:
     risks = result.assessment.risks
     times: dict[Owner, float] = {}
     for effect in filter(None, (risk.effect for risk in risks)):
-        times[effect.owner] = effect.down_seconds if effect.goes_down else effect.dip_seconds
-    past_deadline = {risk.part for risk in risks if risk.code is RiskCode.DEADLINE}
+        times[effect.owner] = effect.down_seconds if effect.has_outage else effect.dip_seconds
+    past_deadline = {risk.change_part for risk in risks if risk.code is RiskCode.DEADLINE}
     for rollout in result.rollouts:
-        if rollout.worst.owner in past_deadline:
-            times[rollout.worst.owner] = float(rollout.run.seconds)
+        if rollout.worst_run.owner in past_deadline:
+            times[rollout.worst_run.owner] = float(rollout.run_report.seconds)
         elif not risks and len(result.summaries) == 1:
             # The answer about a single harmless rollout says how long it takes.
-            times[rollout.worst.owner] = float(rollout.predicted_seconds)
+            times[rollout.worst_run.owner] = float(rollout.predicted_seconds)
     return times

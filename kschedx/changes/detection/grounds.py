@@ -57,25 +57,36 @@ def of_invalid_field(invalid: InvalidField) -> Grounds:
 
 def of_refusal(refusal: CreationRefusal) -> Grounds:
     """Return the grounds on which the API server refuses a pod."""
-    identity = refusal.code, refusal.name, refusal.about, refusal.report
+    identity = (
+        refusal.code,
+        refusal.object_name,
+        refusal.object_or_resource,
+        refusal.reported_message,
+    )
     if isinstance(refusal, QuotaRefusal):
-        is_full = refusal.used >= refusal.need
-        return Grounds.only(identity, refusal.resource, refusal.need, is_full)
+        is_full = refusal.used >= refusal.requested_amount
+        return Grounds.only(identity, refusal.resource, refusal.requested_amount, is_full)
     if isinstance(refusal, SecurityRefusal):
-        return Grounds.only(identity, *(rule.code for rule in refusal.rules))
+        return Grounds.only(identity, *(rule.code for rule in refusal.violated_rules))
     if isinstance(refusal, ResourceRefusal):
         fields = suspects.container_resource_fields(refusal.container, refusal.resource, "requests")
         values = identity, refusal.side, *sorted(refusal.accepted_amounts.items())
         return Grounds(values, tuple(fields), is_complete=bool(refusal.container))
     at_fault = suspects.fields_for_refusal(refusal)
-    return Grounds(identity, at_fault, is_complete=bool(at_fault or refusal.report))
+    return Grounds(identity, at_fault, is_complete=bool(at_fault or refusal.reported_message))
 
 
 def of_start_obstacle(obstacle: StartObstacle) -> Grounds:
     """Return the grounds on which a pod that has a node cannot start."""
     fields = suspects.fields_for_obstacle(obstacle)
-    lacking_keys = obstacle.keys.lacking if obstacle.keys else ()
-    values = obstacle.need, obstacle.container, obstacle.path, obstacle.requirement, lacking_keys
+    lacking_keys = obstacle.key_mismatch.lacking if obstacle.key_mismatch else ()
+    values = (
+        obstacle.need_kind,
+        obstacle.container,
+        obstacle.path,
+        obstacle.missing_object,
+        lacking_keys,
+    )
     return Grounds(values, fields, is_complete=bool(fields))
 
 

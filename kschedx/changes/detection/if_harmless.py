@@ -30,9 +30,14 @@ def _describe_if_harmless(result: ChangeResult) -> str:
         # Some pods have stayed Pending only because a scheduling rule could not be checked. Assess
         # the change again with each such rule counting as met, and without the costly extras.
         scenario = replace(
-            result.worst.scenario, control_plane=with_lenient_scheduler(result.plane)
+            result.worst_run.scenario, control_plane=with_lenient_scheduler(result.control_plane)
         )
-        options = replace(result.options, samples=False, undo=False, max_explained_losses=0)
+        options = replace(
+            result.options,
+            samples_more_orders=False,
+            simulates_rollback=False,
+            max_explained_losses=0,
+        )
         result = assess(scenario, options)
     elif not result.is_ok_but_for_doubts:
         return ""

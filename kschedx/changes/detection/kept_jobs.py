@@ -30,7 +30,9 @@ def is_job_kept(job: Workload, world: World, with_new_limits: Collection[Owner])
 
     `with_new_limits` has the CronJobs whose history limits the change sets.
     """
-    document = world.snapshot.original(job)  # None if the input lacks some fields, such as the TTL
+    document = world.snapshot.original_document(
+        job
+    )  # None if the input lacks some fields, such as the TTL
     if document is None or job.metadata.deletion_timestamp:
         return False
     if value_at(document, "spec.ttlSecondsAfterFinished") is not None:

@@ -51,7 +51,9 @@ def leftover_notes(result: ChangeResult) -> Iterator[str]:
         last_writes |= {name: Deleted(NO_VERSION) for name in end.request.deleted_untracked_names}
         last_writes |= {write.name: write for write in end.writes if not isinstance(write, Refused)}
     deletions = {name: write for name, write in last_writes.items() if isinstance(write, Deleted)}
-    deleted_with_pods = (write.before.typed for write in deletions.values() if not write.orphans)
+    deleted_with_pods = (
+        write.before.typed_object for write in deletions.values() if not write.orphans_dependents
+    )
     workloads = [item for item in deleted_with_pods if isinstance(item, Workload)]
     yield from _claim_notes(workloads, result)
     # A deletion without a name, or that of a whole namespace, removes objects that are not known.
@@ -79,7 +81,9 @@ def _reference_notes(
         subject = join_few_names(list(map(str, ingresses)))
         verb = inflect(len(ingresses), "refers", "refer")
         yield f"{subject} still {verb} to {_describe_deleted(used)}"
-    elif routed and all(result.before.has_listed(_INGRESS, name.namespace) for name in routed):
+    elif routed and all(
+        result.before.has_listed_untyped(_INGRESS, name.namespace) for name in routed
+    ):
         unused_clauses.append(f"no remaining Ingress refers to {_describe_deleted(routed)}")
     if unused_clauses:
         yield f"{', and '.join(unused_clauses)}. Other clients are not checked"
@@ -104,7 +108,7 @@ def _claim_notes(deleted: Sequence[Workload], result: ChangeResult) -> Iterator[
         for template in workload.templates:
             claim_keys += (f"{workload.namespace}/{name}" for name in named_claims(template.spec))
         keeps_claims = workload.claim_templates and not deletes_claims_with_set(workload)
-        if keeps_claims and not before.read(PersistentVolumeClaim, workload.namespace):
+        if keeps_claims and not before.was_read(PersistentVolumeClaim, workload.namespace):
             with_unread_claims.append(str(ObjectName.of(workload)))
     claims = (after.get(PersistentVolumeClaim, key) for key in dict.fromkeys(claim_keys))
     kept = [key_of(claim) for claim in claims if claim and not claim.metadata.deletion_timestamp]
@@ -120,7 +124,7 @@ def _is_needless(name: ObjectName, result: ChangeResult) -> bool:
     """Return whether it is certain that no remaining workload requires a ConfigMap or Secret."""
     after = result.world.snapshot
     namespace = name.namespace
-    if not all(result.before.read(kind, namespace) for kind in _POD_SOURCES):
+    if not all(result.before.was_read(kind, namespace) for kind in _POD_SOURCES):
         return False
     for item in _pod_sources(namespace, result):
         required = requirements_of(item, after)
@@ -141,20 +145,22 @@ def _pod_sources(namespace: str, result: ChangeResult) -> Iterator[Object]:
         if owner.namespace == namespace and store.top_owner(owner) == owner:
             yield item
     yield from result.world.snapshot.in_namespace(CronJob, namespace).values()
-    yield from (store.source_of(live) for live in store.pods.in_namespace(namespace) if live.active)
+    yield from (
+        store.workload_or_pod_of(live) for live in store.pods.in_namespace(namespace) if live.active
+    )
 
 
 def _ingress_references(
     before: Snapshot, last_writes: Mapping[ObjectName, Write]
 ) -> Iterator[tuple[ObjectName, set[ObjectName]]]:
     """Yield each Ingress that exists after the change, with the objects that it names."""
-    # kschedx has no type for an Ingress, so a snapshot holds it among the `unread_objects`.
-    stored = (ObjectName(*address) for address in before.unread_objects if address[0] == _INGRESS)
+    # kschedx has no type for an Ingress, so a snapshot holds it among the `untyped_objects`.
+    stored = (ObjectName(*address) for address in before.untyped_objects if address[0] == _INGRESS)
     written = (name for name in last_writes if name.kind == _INGRESS)
     for name in dict.fromkeys((*stored, *written)):
         write = last_writes.get(name)
         if not isinstance(write, Deleted):
-            document = (write and write.after.document) or before.unread_object(*name.parts)
+            document = (write and write.after.document) or before.untyped_object(*name.as_tuple)
             yield name, set(_referenced_objects(value_at(document, "spec"), name.namespace))
 
 

@@ -69,19 +69,21 @@ def assess_workloads(analysis: NewPodAnalysis) -> ChangeResult:
         from kschedx.changes.detection.new_pods.stages import stage_issues
 
         issues += stage_issues(analysis)
-    changed = (target.shown_name for target in applied.targets if target.change == CHANGED)
-    autoscaled = [target for target in applied.targets if target.scaling and not target.refused]
+    changed = (target.shown_name for target in applied.targets if target.difference == CHANGED)
+    autoscaled = [
+        target for target in applied.targets if target.scaling and not target.refused_fields
+    ]
     without_new_pods = (target.owner for target in applied.plan.targets_without_new_pods)
     return replace(
         result,
         options=replace(analysis.options, before=applied.before, autoscaled=autoscaled),
         effects=applied.effects,
         targets=applied.targets,
-        unfinished=[
+        unfinished_workloads=[
             owner for owner in without_new_pods if why_workload_failed(applied.world, owner)
         ],
         rollouts_to_come={name: name in applied.proved_rollouts for name in changed},
-        rolled_out=lambda: applied.rolled_out.world,
+        rolled_out=lambda: applied.with_rollouts.world,
         issues_of_parts=issues,
     )
 
@@ -94,9 +96,9 @@ def _node_issues(analysis: NewPodAnalysis) -> Sequence[Issue]:
     applied = analysis.applied
     actions = []
     for write in applied.plan.sync.writes.values():
-        is_accepted_update = write.before.typed and not isinstance(write, Refused)
-        if is_accepted_update and isinstance(write.after.typed, Node) and write.changes_spec:
-            actions.append(put_node_action(write.after.typed, write.before.typed))
+        is_accepted_update = write.before.typed_object and not isinstance(write, Refused)
+        if is_accepted_update and isinstance(write.after.typed_object, Node) and write.changes_spec:
+            actions.append(put_node_action(write.after.typed_object, write.before.typed_object))
     if not actions:
         return ()
     scenario = PlainChange(

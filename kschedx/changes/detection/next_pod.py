@@ -69,9 +69,9 @@ class ScaleUps:
         if key not in self._answers:
             charge_work(Units.NODE_IN_SCALE_UP * len(self._world.cluster.nodes))
             answer = scale_up(self._world, pod, self._model)
-            is_known = answer is not None and not answer.undecided
-            # `trouble` is a reason why the new node may never run the pod.
-            adds = bool(answer and answer.adds_node and not answer.trouble)
+            is_known = answer is not None and not answer.is_undecided
+            # `new_node_problem` is a reason why the new node may never run the pod.
+            adds = bool(answer and answer.adds_node and not answer.new_node_problem)
             self._answers[key] = adds if is_known else None
         return self._answers[key]
 
@@ -80,7 +80,7 @@ class NextPod(Record, dict=True):
     """The test of one future pod, in one state of the cluster. Subclasses say which pod."""
 
     world: World
-    plane: ControlPlane
+    control_plane: ControlPlane
     scale_ups: ScaleUps
 
     @cached_property
@@ -171,7 +171,7 @@ class NextPod(Record, dict=True):
         """Whether the pod gets a node, even by preemption or a scale-up; None if unknown."""
         pod = self.pod
         cluster = self.cluster
-        scheduler = self.plane.scheduler_for(pod.pod)
+        scheduler = self.control_plane.scheduler_for(pod.pod)
         usual_node = cluster.nodes.get(self.usual_node)
         if not scheduler.serves(pod) or Ability.FILTER_NODE not in scheduler.abilities:
             # The pod's scheduler cannot be asked. Assume that its usual node takes it, if it may.
@@ -191,9 +191,9 @@ class NextPod(Record, dict=True):
             return True
         if self.scale_ups.is_at_limit:
             return None
-        # Replay a whole scheduling cycle. Its `winners` are the best nodes that fit.
-        decision = self.plane.without_ties.decisions.session([pod], cluster)[pod.key]
-        if decision.winners or (decision.preemption and decision.preemption.nominated):
+        # Replay a whole scheduling cycle. Its `best_nodes` are the best nodes that fit.
+        decision = self.control_plane.without_ties.decisions.session([pod], cluster)[pod.key]
+        if decision.best_nodes or (decision.preemption and decision.preemption.nominatable_nodes):
             return True
         if decision.unknown_reason:
             return None
@@ -211,11 +211,11 @@ class NextPod(Record, dict=True):
         pod = self.pod.pod
         # Diagnoses compare the pod with its template, and blame admission for any difference.
         snapshot = self.cluster.snapshot.with_objects([self.source, pod])
-        cluster = self.cluster.with_snapshot(snapshot).with_waiting(self.pod)
-        evidence = evidence_without_autoscaler(self.plane.scheduler_for(pod), pod, cluster)
-        return replace(with_autoscaler(evidence, self.world), planned=True)
+        cluster = self.cluster.with_snapshot(snapshot).with_pending_pod(self.pod)
+        evidence = evidence_without_autoscaler(self.control_plane.scheduler_for(pod), pod, cluster)
+        return replace(with_autoscaler(evidence, self.world), is_from_unapplied_manifest=True)
 
-    def why(self) -> Summary:
+    def explain_failure(self) -> Summary:
         """Explain why the pod would not run. Call this only if it `fails`."""
         if self.refusal is not None:
             rows = tuple(refusal_rows(self.refusal))

@@ -57,22 +57,26 @@ _NAMESPACE_WIDE_KINDS: Final = (LimitRange, Namespace, ResourceQuota, ServiceAcc
 class Restart(NextPod):
     """The replacement of one running pod, in one state of the cluster."""
 
-    old: LivePod
+    old_pod: LivePod
 
     @cached_property
     def source(self) -> Object:
         """The object from whose template the new pod is made."""
-        return self.world.store.source_of(self.old)
+        return self.world.store.workload_or_pod_of(self.old_pod)
 
     @cached_property
     def pod(self) -> PodView:
         """The new pod. It has the name and the claims of the old one, and a DaemonSet's node."""
         world = self.world
         source = self.source
-        old = self.old.pod
+        old = self.old_pod.pod
         new = old.as_replacement()
-        # An operator's workload has `members`, and no template that is valid for all its pods.
-        if isinstance(source, Workload) and len(source.templates) == 1 and not source.members:
+        # An operator's workload has `direct_pod_owners`, and no template that is valid for all its pods.
+        if (
+            isinstance(source, Workload)
+            and len(source.templates) == 1
+            and not source.direct_pod_owners
+        ):
             admitted = world.admission.next_pod_of(source).spec
             if isinstance(source, Rollable) and not (source.replaces_pods or source.one_per_node):
                 # With the strategy OnDelete, the whole template may be newer than the old pod.
@@ -85,22 +89,22 @@ class Restart(NextPod):
     @property
     def gone(self) -> Collection[str]:
         """The keys of the pods that have stopped when the new pod is created: only the old one."""
-        return (self.old.key,)
+        return (self.old_pod.key,)
 
     @property
     def usual_node(self) -> str:
-        return self.old.node
+        return self.old_pod.node
 
     @cached_property
     def cluster(self) -> ClusterView:
         """The cluster without the old pod, and without its claims that are being deleted."""
         world = self.world
-        cluster = world.cluster.without_pods([self.old.key])
+        cluster = world.cluster.without_pods([self.old_pod.key])
         source = self.source
         from_templates = (
-            claim_names_of(source, self.old.pod.name) if isinstance(source, Workload) else {}
+            claim_names_of(source, self.old_pod.pod.name) if isinstance(source, Workload) else {}
         )
-        for key in _claim_keys(self.old):
+        for key in _claim_keys(self.old_pod):
             claim = world.snapshot.get(PersistentVolumeClaim, key)
             if claim is None or not claim.metadata.deletion_timestamp:
                 continue
@@ -133,7 +137,7 @@ class Restart(NextPod):
 
     def why_no_node(self) -> Summary:
         summary = super().why_no_node()
-        node = self.cluster.nodes.get(self.old.node)
+        node = self.cluster.nodes.get(self.old_pod.node)
         if node is None or not isinstance(self.source, DaemonSet):
             return summary
         # The DaemonSet controller checks a node's taints and labels itself, and creates no pod for
@@ -161,13 +165,13 @@ class NextRestarts(Record, dict=True):
 
     world: World
     """The cluster after the change."""
-    plane: ControlPlane
+    control_plane: ControlPlane
     before: Snapshot
     left_out: Collection[Owner] = ()
     """The workloads that are not tested here, because their new pods are tested elsewhere."""
 
     @cached_property
-    def failing(self) -> dict[Owner, Restart]:
+    def newly_failing(self) -> dict[Owner, Restart]:
         """For each workload whose restart fails only after the change, one such restart."""
         failing: dict[Owner, Restart] = {}
         for owner, restart in self._restarts:
@@ -189,7 +193,7 @@ class NextRestarts(Record, dict=True):
         workloads_by_reason: dict[tuple[str, DoubtCode], dict[ObjectName, Hashable]] = {}
         for owner, restart in self._restarts:
             # `starts.doubts` has the workloads whose start the simulation itself already doubts.
-            is_reported = owner in self.failing or owner in self.world.starts.doubts
+            is_reported = owner in self.newly_failing or owner in self.world.starts.doubts
             if not is_reported and (why := self._why_unknown(owner, restart)):
                 code = doubt_code(restart.lack) if restart.lack else DoubtCode.NOT_READ
                 lack = obstacle_details(restart.lack) if restart.lack else None
@@ -215,7 +219,7 @@ class NextRestarts(Record, dict=True):
         removed_kinds = self._removed_kinds.get(namespace, set())
         if not removed_kinds.isdisjoint(CONFIG_KINDS) and requirements_of(source, after) is None:
             return "the input lacks the names of the required ConfigMaps and Secrets"
-        account = names_by_refusal_code(restart.old.pod.spec, source, after)[NO_SERVICE_ACCOUNT]
+        account = names_by_refusal_code(restart.old_pod.pod.spec, source, after)[NO_SERVICE_ACCOUNT]
         if ServiceAccount.kind_name in removed_kinds and account is None:
             return "the input lacks the name of the ServiceAccount"
         level = SecurityLevel.of(namespace, after, self.world.server)
@@ -225,7 +229,7 @@ class NextRestarts(Record, dict=True):
         if restart.gets_node is None:
             # That counts only if the pod was sure of a node before, or if its changed node bars it.
             earlier = self._restart_before_change(owner, restart)
-            node = self.world.cluster.nodes[restart.old.node]
+            node = self.world.cluster.nodes[restart.old_pod.node]
             is_barred = node.node.spec.unschedulable or not may_run_on(restart.pod, node)
             if (earlier and earlier.gets_node) or (is_barred and node.name in self._node_changes):
                 return "it is not known whether one gets a node"
@@ -237,16 +241,16 @@ class NextRestarts(Record, dict=True):
         If the pod did not exist then, another pod of its workload is used.
         """
         world = self._world_before_change
-        same_pod = world.store.pods.get(restart.old.key)
+        same_pod = world.store.pods.get(restart.old_pod.key)
         pods = [same_pod] if same_pod else active_pods_of(owner, world.store)
         for live in pods:
             if live.node in world.cluster.nodes:
-                return Restart(world, self.plane, ScaleUps(world), live)
+                return Restart(world, self.control_plane, ScaleUps(world), live)
         return None
 
     @cached_property
     def _world_before_change(self) -> World:
-        return World(self.plane, self.before, self.world.timing)
+        return World(self.control_plane, self.before, self.world.timing)
 
     @cached_property
     def _restarts(self) -> list[tuple[Owner, Restart]]:
@@ -267,7 +271,7 @@ class NextRestarts(Record, dict=True):
             if owner.kind != "Node" and not workload_kind(owner.kind).runs_to_completion:
                 group = (live.owner, _claim_keys(live), self._node_changes.get(live.node))
                 restart_by_group.setdefault(
-                    group, (owner, Restart(world, self.plane, scale_ups, live))
+                    group, (owner, Restart(world, self.control_plane, scale_ups, live))
                 )
         return list(restart_by_group.values())
 
@@ -283,7 +287,7 @@ class NextRestarts(Record, dict=True):
         )
         if any(change.taints for change in self._node_changes.values()):
             # The pods of cordoned nodes need another node, which a new taint may take from them.
-            yield from pods.on_nodes(set(world.cluster.cordoned))
+            yield from pods.on_nodes(set(world.cluster.cordoned_nodes))
         changed_keys = (key for kind in _NAMESPACE_WIDE_KINDS for key in self._changed_keys(kind))
         changed_namespaces = (key.partition("/")[0] for key in changed_keys)
         for namespace in {*changed_namespaces, *self._removed_kinds}:
@@ -346,10 +350,10 @@ class NextRestarts(Record, dict=True):
         These can be "ConfigMap", "Secret" and "ServiceAccount".
         """
         kinds_by_namespace: dict[str, set[str]] = {}
-        for address, contents in self.world.snapshot.rewritten.items():
+        for address, contents in self.world.snapshot.written_configs.items():
             kind, namespace, _ = address
             # When the later pods of a script are checked, `before` has the script's own removals.
-            if contents.may_lack_any and contents != self.before.rewritten.get(address):
+            if contents.may_lack_any and contents != self.before.written_configs.get(address):
                 kinds_by_namespace.setdefault(namespace, set()).add(kind)
         for key in (*self._changed_keys(ServiceAccount), *self.world.starts.created_accounts):
             if self.world.snapshot.get(ServiceAccount, key) is None:

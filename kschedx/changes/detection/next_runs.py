@@ -71,7 +71,7 @@ class NextRun(NextPod):
 
     @cached_property
     def pod(self) -> PodView:
-        job = apply_defaults(self.cron_job.next_run(), self.plane.server)
+        job = apply_defaults(self.cron_job.next_run(), self.control_plane.server)
         return self.world.cluster.view(self.world.admission.next_pod_of(job))
 
     @cached_property
@@ -130,9 +130,9 @@ class NextRun(NextPod):
     def any_refusal(self) -> CreationRefusal | None:
         return self.job_refusal or super().any_refusal
 
-    def why(self) -> Summary:
+    def explain_failure(self) -> Summary:
         if (refusal := self.job_refusal) is None:
-            return super().why()
+            return super().explain_failure()
         return Summary(refusal_reason(refusal), tuple(refusal_rows(refusal)))
 
 
@@ -157,8 +157,8 @@ def lacked_room_before(target: Target, before: Snapshot, plane: ControlPlane) ->
         return False
     old_run = next_run_in(World(plane, before, Timing()), plane, stored)
     refusal = old_run.refusal or old_run.claim_refusal
-    # `need` is 0 if the quota refuses the pod for a missing request, and not for lack of room.
-    if isinstance(refusal, QuotaRefusal) and refusal.need:
+    # `requested_amount` is 0 if the quota refuses the pod for a missing request, and not for lack of room.
+    if isinstance(refusal, QuotaRefusal) and refusal.requested_amount:
         return True
     return old_run.gets_node is False and old_run.evidence().shortage is not None
 
@@ -172,7 +172,7 @@ class NextRuns(Record, dict=True):
 
     world: World
     """The cluster after the change."""
-    plane: ControlPlane
+    control_plane: ControlPlane
     before: Snapshot
     targets: Sequence[Target]
     """The workloads that the change writes."""
@@ -181,7 +181,7 @@ class NextRuns(Record, dict=True):
     """A function that returns the cluster after the rollouts, if `world` does not have them."""
 
     @cached_property
-    def failing(self) -> dict[ObjectName, NextRun]:
+    def newly_failing(self) -> dict[ObjectName, NextRun]:
         """The runs that fail now, and would not without the change."""
         failing = {}
         for run in self._unchanged_runs:
@@ -199,13 +199,13 @@ class NextRuns(Record, dict=True):
     def refused_anyway(self) -> list[ObjectName]:
         """The written CronJobs whose next Job a quota refuses, with or without the change."""
         refused = (ObjectName.of(run.cron_job) for run in self._written_runs if run.job_refusal)
-        return [name for name in refused if name not in self.failing]
+        return [name for name in refused if name not in self.newly_failing]
 
     def doubts(self) -> Iterator[Doubt]:
         """Yield a doubt for each run that now fits its quota only after other Jobs are deleted."""
         for run in (*self._unchanged_runs, *self._written_runs):
             name = ObjectName.of(run.cron_job)
-            if name in self.failing or (refusal := _refusal_if_jobs_stay(run)) is None:
+            if name in self.newly_failing or (refusal := _refusal_if_jobs_stay(run)) is None:
                 continue
             earlier = self._run_before_change(run)
             if earlier is None or not (earlier.fails or _refusal_if_jobs_stay(earlier)):
@@ -219,7 +219,7 @@ class NextRuns(Record, dict=True):
                     is_about_outcome=False,
                     code=code,
                     objects=(name,),
-                    subject=Uncertainty.NEXT_JOB.of(refusal.code, refusal.about),
+                    subject=Uncertainty.NEXT_JOB.of(refusal.code, refusal.object_or_resource),
                 )
 
     def _run_before_change(self, run: NextRun) -> NextRun | None:
@@ -227,7 +227,7 @@ class NextRuns(Record, dict=True):
         stored = self.before.get(CronJob, key_of(run.cron_job))
         if stored is None or stored.spec.suspend:
             return None
-        return next_run_in(self._world_before_change, self.plane, stored)
+        return next_run_in(self._world_before_change, self.control_plane, stored)
 
     @cached_property
     def _unchanged_runs(self) -> list[NextRun]:
@@ -241,7 +241,9 @@ class NextRuns(Record, dict=True):
     def _written_runs(self) -> list[NextRun]:
         """The runs of the CronJobs that the change writes, in the namespaces that have a quota."""
         last_versions = {
-            write.name: write.after.typed for write in self.writes if not isinstance(write, Refused)
+            write.name: write.after.typed_object
+            for write in self.writes
+            if not isinstance(write, Refused)
         }
         written = Snapshot().with_objects(filter(None, last_versions.values()))
         tested = {ObjectName.of(run.cron_job) for run in self._unchanged_runs}
@@ -260,7 +262,10 @@ class NextRuns(Record, dict=True):
         with_new_limits = {
             Owner.of(write.item) for write in self.writes if _sets_history_limit(write)
         }
-        return [NextRun(world, self.plane, scale_ups, item, with_new_limits) for item in cron_jobs]
+        return [
+            NextRun(world, self.control_plane, scale_ups, item, with_new_limits)
+            for item in cron_jobs
+        ]
 
     def _affected_cron_jobs(self) -> list[CronJob]:
         """Return the unchanged CronJobs that are not suspended, and that the change may affect."""
@@ -273,14 +278,16 @@ class NextRuns(Record, dict=True):
                 unchanged.append(cron_job)
         if not unchanged or self._affects_all_namespaces:
             return unchanged
-        # `rewritten` has the ConfigMaps and Secrets that the change writes or deletes.
-        namespaces = {namespace for _, namespace, _ in self.world.snapshot.rewritten}
+        # `written_configs` has the ConfigMaps and Secrets that the change writes or deletes.
+        namespaces = {namespace for _, namespace, _ in self.world.snapshot.written_configs}
         for kind in _KINDS_OF_NAMESPACE:
             namespaces.update(key.partition("/")[0] for key in self._changed_keys(kind))
         for target in self.targets:
             # A new Job counts for a quota even after it has finished.
             namespace = target.item.namespace
-            if target.change == NEW and self.world.snapshot.in_namespace(ResourceQuota, namespace):
+            if target.difference == NEW and self.world.snapshot.in_namespace(
+                ResourceQuota, namespace
+            ):
                 namespaces.add(namespace)
         return [cron_job for cron_job in unchanged if cron_job.namespace in namespaces]
 
@@ -301,9 +308,9 @@ class NextRuns(Record, dict=True):
         anyway.
         """
         for target in self.targets:
-            if target.change == SAME or runs_to_completion(target.item):
+            if target.difference == SAME or runs_to_completion(target.item):
                 continue
-            if target.change != CHANGED or not changes_only_images(target):
+            if target.difference != CHANGED or not changes_only_images(target):
                 yield target.shown_name
 
     def takers_of_room(self) -> Iterator[ObjectName]:
@@ -322,7 +329,7 @@ class NextRuns(Record, dict=True):
 
     @cached_property
     def _world_before_change(self) -> World:
-        return World(self.plane, self.before, self.world.timing)
+        return World(self.control_plane, self.before, self.world.timing)
 
 
 def _offers_no_less(new: Node, old: Node) -> bool:
@@ -334,7 +341,7 @@ def _offers_no_less(new: Node, old: Node) -> bool:
 
 def _sets_history_limit(write: Write) -> bool:
     """Return whether a write changes how many finished Jobs a CronJob keeps."""
-    if write.after.typed is None or not runs_on_schedule(write.after.typed):
+    if write.after.typed_object is None or not runs_on_schedule(write.after.typed_object):
         return False
     return any(change.path[-1].endswith("JobsHistoryLimit") for change in write.changes)
 

@@ -80,7 +80,7 @@ def with_obstacles(issues: Sequence[Issue], result: ChangeResult) -> list[Issue]
     listed = list(issues)
     for name, risks in list(risks_by_workload.items())[:_MAX_WORKLOADS]:
         # Manifests are tested for each stage apart, so one workload may have several risks.
-        risk = min(risks, key=lambda each: (each.order[:3], _rank_of_stage(each)))
+        risk = min(risks, key=lambda each: (each.sort_key[:3], _rank_of_stage(each)))
         obstacles = _PlannedPods(name, risk, result).obstacles()
         if not obstacles:
             continue
@@ -107,7 +107,7 @@ def template_change_of(risk: Risk, result: ChangeResult) -> TemplateChange | Non
 def _stops_new_pods(risk: Risk, result: ChangeResult) -> bool:
     if risk.code is RiskCode.REMOVED:
         return _selects_no_node(risk, result)
-    is_of_drain = isinstance(risk.part, str) and bool(risk.part)
+    is_of_drain = isinstance(risk.change_part, str) and bool(risk.change_part)
     return risk.code in (RiskCode.STUCK, RiskCode.NO_RESTART) and not is_of_drain
 
 
@@ -124,7 +124,7 @@ def _rank_of_stage(risk: Risk) -> int:
 
 def _listing(risk: Risk, obstacles: Sequence[FoundObstacle], *, with_later_rows: bool) -> Risk:
     """Return the risk with its obstacles, and with a cause and rows that name the later ones."""
-    risk = replace(risk, obstacles=tuple(each.reported for each in obstacles))
+    risk = replace(risk, obstacles=tuple(each.for_report for each in obstacles))
     clause = second_obstacle_clause(obstacles)
     if not clause:
         return risk
@@ -144,29 +144,29 @@ def _pointing_at_first(origin: RiskOrigin, obstacles: Sequence[FoundObstacle]) -
     """Return the origin with the first obstacle's culprit as its suspect, and no later one's."""
     first, *later = obstacles
     of_later = [field for each in later if each.code != PREEMPTS for field in _fields_of(each)]
-    others = (field for field in origin.suspects if field not in of_later)
-    return replace(origin, suspects=(*map(_field_of, first.parts), *others))
+    others = (field for field in origin.suspect_fields if field not in of_later)
+    return replace(origin, suspect_fields=(*map(_field_of, first.blamed_template_parts), *others))
 
 
 def _fields_of(obstacle: FoundObstacle) -> tuple[SuspectField, ...]:
     """Return the fields of a manifest that may be at fault for an obstacle."""
-    _, fields = _topic_and_fields(obstacle.found)
-    return *fields, *map(_field_of, obstacle.parts)
+    _, fields = _topic_and_fields(obstacle.hindrance)
+    return *fields, *map(_field_of, obstacle.blamed_template_parts)
 
 
 def _as_risk(name: ObjectName, obstacle: FoundObstacle) -> Risk:
     """Return a later obstacle as a risk of its own, so that `check` points at its line."""
-    topic, _ = _topic_and_fields(obstacle.found)
+    topic, _ = _topic_and_fields(obstacle.hindrance)
     origin = RiskOrigin(
         name,
         f"a new pod of {name} {_SYMPTOMS[obstacle.stage]}",
         obstacle.cause,
-        tuple(replace(row, sorts_as=None) for row in culprit_rows(obstacle, Label.CAUSE)),
-        suspects=_fields_of(obstacle),
+        tuple(replace(row, sort_label=None) for row in culprit_rows(obstacle, Label.CAUSE)),
+        suspect_fields=_fields_of(obstacle),
         about=obstacle.code,
         effect=f"a new pod {_SYMPTOMS[obstacle.stage]}",
         cause=(obstacle.cause,),
-        grounds=_grounds_of(obstacle.found),
+        grounds=_grounds_of(obstacle.hindrance),
     )
     return risk_of_later_obstacle(topic, origin)
 
@@ -180,8 +180,8 @@ def _field_of(part: TemplatePart) -> SuspectField:
 
 
 def _topic_and_fields(found: Hindrance) -> tuple[RiskTopic, tuple[SuspectField, ...]]:
-    if found.lack is not None:
-        return start_topic(found.lack), suspects.fields_for_obstacle(found.lack)
+    if found.start_obstacle is not None:
+        return start_topic(found.start_obstacle), suspects.fields_for_obstacle(found.start_obstacle)
     if found.diagnosis is not None and found.evidence is not None:
         return RiskTopic.NO_NODE, suspects.fields_for_diagnosis(found.diagnosis, found.evidence)
     assert found.refusal is not None
@@ -190,8 +190,8 @@ def _topic_and_fields(found: Hindrance) -> tuple[RiskTopic, tuple[SuspectField, 
 
 
 def _grounds_of(found: Hindrance) -> Grounds:
-    if found.lack is not None:
-        return grounds.of_start_obstacle(found.lack)
+    if found.start_obstacle is not None:
+        return grounds.of_start_obstacle(found.start_obstacle)
     if found.diagnosis is not None and found.evidence is not None:
         cause = shared_cause_key(found.diagnosis, found.evidence, None, only_lead=False)
         at_fault = suspects.fields_for_diagnosis(found.diagnosis, found.evidence)
@@ -202,7 +202,11 @@ def _grounds_of(found: Hindrance) -> Grounds:
 
 def _node_fields(write: Write) -> str:
     """Return words such as "taints" or "label pool" for what a write changes in a node."""
-    paths = (change.path for change in write.changes if write.before.typed and write.after.typed)
+    paths = (
+        change.path
+        for change in write.changes
+        if write.before.typed_object and write.after.typed_object
+    )
     names = (
         f"label {path[2]}" if path[1:2] == ("labels",) and path[2:] else path[1]
         for path in paths
@@ -228,7 +232,7 @@ class _PlannedPods(Record, dict=True):
         pending = None
         if stuck_pod is not None and not stuck_pod.node and refusal is None:
             pending = with_scale_ups(evidence_with_autoscaler(world, stuck_pod), world)
-        replaces_pods = change.item.one_per_node or self.risk.code is RiskCode.NO_RESTART
+        replaces_pods = change.workload.one_per_node or self.risk.code is RiskCode.NO_RESTART
         trial = PodTrial(
             pending.cluster if pending else current_cluster_view(world),
             self._replay,
@@ -261,23 +265,25 @@ class _PlannedPods(Record, dict=True):
         facts = self.risk.origin.facts if self.risk.origin else None
         is_assessed_apart = isinstance(facts, AssessedRollout)
         result = facts.result if isinstance(facts, AssessedRollout) else self.result
-        if self.risk.code is not RiskCode.STUCK or not (is_assessed_apart or self.risk.part):
+        if self.risk.code is not RiskCode.STUCK or not (is_assessed_apart or self.risk.change_part):
             return None
-        return next((each.worst for each in result.rollouts if each.name == self.name), None)
+        return next((each.worst_run for each in result.rollouts if each.name == self.name), None)
 
     @property
     def _world(self) -> World:
         return self._rollout.world if self._rollout else self.result.world
 
     def _replay(self, pod: Pod) -> Evidence:
-        scheduler = self.result.plane.scheduler_for(pod)
+        scheduler = self.result.control_plane.scheduler_for(pod)
         evidence = evidence_without_autoscaler(scheduler, pod, current_cluster_view(self._world))
-        return replace(with_scale_ups(evidence, self._world), planned=True)
+        return replace(with_scale_ups(evidence, self._world), is_from_unapplied_manifest=True)
 
     @cached_property
     def _writes(self) -> list[Write]:
         return [
-            write for write in self.result.writes if write.name == self.name and write.after.typed
+            write
+            for write in self.result.writes
+            if write.name == self.name and write.after.typed_object
         ]
 
     @cached_property
@@ -293,14 +299,14 @@ class _PlannedPods(Record, dict=True):
         stored = self._stored
         before = self.result.before
         written = self._writes[-1] if self._writes else None
-        simulated = self._world.store.workloads.get(Owner(*self.name.parts))
-        new = written.after.typed if written else simulated or stored
+        simulated = self._world.store.workloads.get(Owner(*self.name.as_tuple))
+        new = written.after.typed_object if written else simulated or stored
         item = workload_of_next_pods(new, before)
         if item is None:
             return None
         if not isinstance(stored, PodOwner):
             return TemplateChange(item)
-        old_values = template_in(stored, before.original(stored))
+        old_values = template_in(stored, before.original_document(stored))
         new_values = template_in(stored, written.after.document) if written else None
         return TemplateChange.of_values(item, old_values, new_values) or TemplateChange.of_objects(
             item, stored.template, stored, before
@@ -330,7 +336,7 @@ class _PlannedPods(Record, dict=True):
         """The writes and deletions around the workload, those of one command and kind together."""
         groups: dict[tuple[int, str, bool], list[Write]] = {}
         for write in self.result.writes:
-            item = write.after.typed or write.before.typed
+            item = write.after.typed_object or write.before.typed_object
             is_near = write.name.namespace in ("", self.name.namespace)
             if item and is_near and not (write.is_unchanged or isinstance(item, PodOwner | Pod)):
                 key = self.result.line_of(write), write.name.kind, isinstance(write, Deleted)
@@ -345,22 +351,30 @@ class _PlannedPods(Record, dict=True):
             for alike in [writes] if kind == "Node" else [[write] for write in writes]:
                 first = alike[0]
                 objects = str(first.name) if len(alike) == 1 else format_count(len(alike), "node")
-                verb = "deletes" if is_deletion else "changes" if first.before.typed else "creates"
+                verb = (
+                    "deletes"
+                    if is_deletion
+                    else "changes"
+                    if first.before.typed_object
+                    else "creates"
+                )
                 if kind == "Node" and (fields := _node_fields(first)):
                     objects = f"the {fields} of {objects}"
                 yield SuspectedChange(
                     self._blame(first.name, f"{verb} {objects}", "", line),
-                    added=tuple(
-                        write.after.typed
+                    added_objects=tuple(
+                        write.after.typed_object
                         for write in alike
-                        if write.after.typed and not write.before.typed
+                        if write.after.typed_object and not write.before.typed_object
                     ),
-                    earlier=tuple(write.before.typed for write in alike if write.before.typed),
+                    earlier_objects=tuple(
+                        write.before.typed_object for write in alike if write.before.typed_object
+                    ),
                 )
 
     def _blame(self, name: ObjectName, what: str, field: str, line: int) -> BlamedChange:
         commands = self.result.commands
         subject = "the command" if commands else "the manifest" if self._writes else "the upgrade"
-        if commands and commands[0].run.has_several_lines:
+        if commands and commands[0].simulated_script.has_several_lines:
             subject = f"line {line}"
         return BlamedChange(name, field, f"{subject} {what}", line, what)

@@ -52,8 +52,12 @@ class OnDeleteReplacements(Record, dict=True):
         waiting = (
             target for target in self.targets if waits_for_deletion(target.item, target.before)
         )
-        effects = map(self.run.result.reader.effect, (target.owner for target in waiting))
-        return tuple(effect.owner for effect in effects if effect.after.min >= effect.expected > 0)
+        effects = map(self.run.result.effect_reader.effect_on, (target.owner for target in waiting))
+        return tuple(
+            effect.owner
+            for effect in effects
+            if effect.after.min >= effect.expected_ready_count > 0
+        )
 
     @cached_property
     def result(self) -> Result:
@@ -64,7 +68,7 @@ class OnDeleteReplacements(Record, dict=True):
         return repeated.result.continue_with(ReplaceOldPods(self.owners))
 
     @cached_property
-    def failing(self) -> list[Owner]:
+    def newly_failing(self) -> list[Owner]:
         """The workloads whose replacement gets stuck for certain, and only after the change."""
         stuck = (owner for owner in self.owners if not self._rollout_of(owner).succeeds)
         return [
@@ -83,10 +87,10 @@ class OnDeleteReplacements(Record, dict=True):
 
     def count_replaced_pods(self, owner: Owner) -> int:
         """Return how many pods of a workload are replaced and Ready in the end."""
-        return self._rollout_of(owner).updated
+        return self._rollout_of(owner).updated_available_count
 
-    def why(self, owner: Owner) -> Summary:
-        """Return why a workload in `failing` gets stuck."""
+    def explain_failure(self, owner: Owner) -> Summary:
+        """Return why a workload in `newly_failing` gets stuck."""
         world = self.result.world
         symptom = "a new pod would not start"
         if any(not live.node for live in world.store.pods_of_workload(owner)):

@@ -65,11 +65,11 @@ def simulate_orders(
 
     `detect` is the function with which the result later finds its risks and doubts.
     """
-    explored, runs = _explore(scenario, options.order, _orders_worth_trying)
+    explored, runs = _explore(scenario, options.event_order, _orders_worth_trying)
     rollouts = _analyse_rollouts(runs, options)
     drain = _analyse_drain(runs)
     runs = _deciding_runs(runs, [*filter(None, [drain]), *rollouts])
-    samples = options.samples and options.order == "both"
+    samples = options.samples_more_orders and options.event_order == "both"
     effects, is_one_of_many = _effects_over_orders(runs, samples=samples)
     search = Search(explored.runs, explored.complete, max(MAX_RUNS, explored.runs))
     result = ChangeResult(options, detect, runs, effects, rollouts, drain, search, is_one_of_many)
@@ -117,24 +117,26 @@ def with_targets_and_commands(result: ChangeResult) -> ChangeResult:
     """Return `result` with the workloads that its worst run writes, and a script's commands."""
     world = result.world
     # Targets serve the tests of what follows a change, such as the next restart. The world's
-    # `subjects` are the workloads that the change alters on purpose.
+    # `target_workloads` are the workloads that the change alters on purpose.
     if result.looks_ahead:
-        written = filter(None, map(world.store.workloads.get, sorted(world.subjects)))
+        written = filter(None, map(world.store.workloads.get, sorted(world.target_workloads)))
         old_workloads = world.initial.store.workloads
         targets = [Target.of(item, old_workloads.get(Owner.of(item))) for item in written]
         all_obstacles = start_obstacles(targets, world, before_pods_start=False)
         obstacles = tuple(new_start_obstacles(targets, all_obstacles, as_it_stands=False))
         result = replace(result, targets=targets, start_obstacles=obstacles)
-    if (script := as_script_run(result.worst)) is None:
+    if (script := as_script_run(result.worst_run)) is None:
         return result
     from kschedx.changes.deploy.command_results import CommandResult, describe_script_flow
 
     return replace(
         result,
-        commands=[CommandResult(script, position) for position in range(len(script.ends))],
-        unfinished=[owner for owner in script.unfinished if owner not in script.rollouts],
+        commands=[CommandResult(script, position) for position in range(len(script.command_ends))],
+        unfinished_workloads=[
+            owner for owner in script.unfinished_workloads if owner not in script.rollouts
+        ],
         may_roll_out=script.may_roll_out,
-        flow=" ".join(describe_script_flow(script)),
+        script_flow_text=" ".join(describe_script_flow(script)),
     )
 
 
@@ -178,15 +180,17 @@ def _analyse_rollouts(
     from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
     with_arriving_pods = (
-        options.new_pods and options.order != "best" and len(owners) <= MAX_ROLLOUTS_WITH_ARRIVALS
+        options.tests_arriving_pods
+        and options.event_order != "best"
+        and len(owners) <= MAX_ROLLOUTS_WITH_ARRIVALS
     )
     analyses = []
     for owner in owners:
         rollout_runs = [rollouts_in(run)[owner] for run in runs if owner in rollouts_in(run)]
-        dip = options.dips.get(owner)
+        dip = options.replicas_during_dips.get(owner)
         analyses.append(
             RolloutAnalysis.of(
-                rollout_runs, options.order, with_new_pods=with_arriving_pods, dip=dip
+                rollout_runs, options.event_order, with_new_pods=with_arriving_pods, dip=dip
             )
         )
     return sorted(analyses, key=lambda analysis: list(RolloutOutcome).index(analysis.outcome))
@@ -211,11 +215,11 @@ def _deciding_runs(
     """
     parts = [part for run in runs for part in (drain_in(run), *rollouts_in(run).values()) if part]
     for analysis in analyses:
-        if all(analysis.worst.world is not part.world for part in parts):
-            variants = [analysis.worst]
-            if analysis.best.succeeds != analysis.worst.succeeds:
-                variants.append(analysis.best)
-            return [variant.scenario.whole(variant) for variant in variants]
+        if all(analysis.worst_run.world is not part.world for part in parts):
+            variants = [analysis.worst_run]
+            if analysis.best_run.succeeds != analysis.worst_run.succeeds:
+                variants.append(analysis.best_run)
+            return [variant.scenario.whole_simulation(variant) for variant in variants]
     return runs
 
 

@@ -52,4 +52,4 @@ def _has_recovered_in_time(effect: Effect) -> bool:
     # More pods were stopped than were ever missing at once, so some were replaced in between.
     replaced_in_between = effect.evicted.max > effect.before - effect.lowest.min
     is_disrupted_harmlessly = bool(effect.disruptions) and not effect.is_serious
-    return is_disrupted_harmlessly and (replaced_in_between or effect.is_subject)
+    return is_disrupted_harmlessly and (replaced_in_between or effect.is_change_target)

@@ -39,12 +39,12 @@ def describe_raised_maximum(result: ChangeResult, run: SimulatedScript) -> str:
     added_pods = sum(item.replicas - current[owner].replicas for owner, item in wanted.items())
     if added_pods > _MAX_PODS:
         return not_checked
-    steps = (*run.scenario.later, Apply(tuple(wanted.values())), SettleNewPods())
-    scaled = replace(run.scenario, later=steps).simulate()
+    steps = (*run.scenario.later_actions, Apply(tuple(wanted.values())), SettleNewPods())
+    scaled = replace(run.scenario, later_actions=steps).simulate()
     world = scaled.world
     if world.not_checked or not world.settled:
         return not_checked
-    ready = {owner: scaled.result.reader.effect(owner).after.min for owner in wanted}
+    ready = {owner: scaled.result.effect_reader.effect_on(owner).after.min for owner in wanted}
     shortfalls = [
         f"{owner} would get only {ready[owner]} of {item.replicas} pods"
         for owner, item in wanted.items()
@@ -65,9 +65,9 @@ def _workloads_at_new_maximum(result: ChangeResult) -> Iterator[Scalable]:
     """Yield the workloads whose autoscaler gets a higher maximum, scaled to that maximum."""
     world = result.world
     for write in result.writes:
-        if not isinstance(write.after.typed, HorizontalPodAutoscaler):
+        if not isinstance(write.after.typed_object, HorizontalPodAutoscaler):
             continue
-        key = key_of(write.after.typed)
+        key = key_of(write.after.typed_object)
         old = result.before.get(HorizontalPodAutoscaler, key)
         new = world.snapshot.get(HorizontalPodAutoscaler, key)
         if old and new and old.maximum < new.maximum:

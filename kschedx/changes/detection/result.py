@@ -48,17 +48,17 @@ if TYPE_CHECKING:
 class AssessmentOptions(Record):
     """What to simulate and test for a change, and facts about it that its scenario lacks."""
 
-    order: str = "both"
+    event_order: str = "both"
     """Which order of events to simulate: the "worst" case, the "best" case or "both"."""
-    samples: bool = True
+    samples_more_orders: bool = True
     """Whether to try further orders of events and timings, which widen the effects' ranges."""
-    new_pods: bool = True
+    tests_arriving_pods: bool = True
     """Whether to test if another pod that arrives during a rollout could block it."""
-    undo: bool = True
+    simulates_rollback: bool = True
     """Whether to simulate the rollback of a stuck rollout."""
     looks_ahead: bool = True
     """Whether to test the next restart, rollout and drain."""
-    dips: Mapping[Owner, int] = field(default_factory=dict)
+    replicas_during_dips: Mapping[Owner, int] = field(default_factory=dict)
     """For workloads that an apply shrinks until their autoscaler acts, the replicas meanwhile."""
     before: Snapshot | None = None
     """The cluster before the change, if the scenario begins with a part of it applied."""
@@ -72,7 +72,7 @@ class AssessmentOptions(Record):
     """For how many workloads that lose pods the cause is found. Each replays the scheduler."""
     reports_existing_problems: bool = False
     """Whether to also report the problems that a written object had before the change."""
-    suspected: Collection[ObjectName] = ()
+    also_tested_workloads: Collection[ObjectName] = ()
     """The workloads whose disruption budgets are tested although the workloads do not change.
 
     In the cluster that `check --no-cluster` invents, their next rollouts are tested too.
@@ -81,7 +81,7 @@ class AssessmentOptions(Record):
     """Whether to test the rollouts that manifests may start although they seem unchanged."""
     lists_obstacles: bool = False
     """Whether to find all that stops a stuck workload's pods. A test of a fix needs the first."""
-    node_loss: bool = False
+    tests_node_loss: bool = False
     """Whether to test if the written workloads could lose any one node."""
 
 
@@ -98,7 +98,7 @@ class ChangeResult(Record, dict=True):
     rollouts: Sequence[RolloutAnalysis] = ()
     """The analysis of each rollout, the one with the worst outcome first."""
     drain: DrainAnalysis | None = None
-    search: Search = Search(1, complete=False, bound=1)
+    order_search: Search = Search(1, complete=False, bound=1)
     """How many of the possible orders of events were simulated."""
     is_one_of_many: bool = False
     """Whether orders of events that were not simulated may affect other pods."""
@@ -106,14 +106,14 @@ class ChangeResult(Record, dict=True):
     """Whether a risk shows only if pods start more slowly and stop sooner than assumed."""
     commands: Sequence[CommandResult] = ()
     """The results of a script's commands, in the worst run."""
-    flow: str = ""
+    script_flow_text: str = ""
     """Sentences on what bash does after a command has failed."""
     targets: Sequence[Target] = ()
     """The workloads that the change writes, each compared with its earlier version.
 
     For changes other than manifests, it is only filled in if the result `looks_ahead`.
     """
-    unfinished: Sequence[Owner] = ()
+    unfinished_workloads: Sequence[Owner] = ()
     """The written Jobs and single pods that fail, or do not start."""
     start_obstacles: Sequence[tuple[ObjectName, StartObstacle]] = ()
     """What keeps the pods of written templates from starting, or may do so."""
@@ -135,7 +135,7 @@ class ChangeResult(Record, dict=True):
 
     It is None for any other change, whose doubts are read from the simulation itself.
     """
-    placement: Result | None = None
+    separate_placement_result: Result | None = None
     """The simulation in which the new pods were placed, if that is not the worst run."""
     rollouts_to_come: Mapping[ObjectName, bool] = field(default_factory=dict)
     """The workloads whose rollouts are not in the runs, and whether each is proved to complete."""
@@ -150,38 +150,42 @@ class ChangeResult(Record, dict=True):
     """The written CronJobs whose next run has no room, which is not the fault of the change."""
 
     @cached_property
-    def worst(self) -> Simulated:
+    def worst_run(self) -> Simulated:
         """The first run that does not succeed, or else the first run."""
         return next((run for run in self.runs if not run.succeeds), self.runs[0])
 
     @property
-    def rollout(self) -> RolloutAnalysis:
+    def worst_rollout(self) -> RolloutAnalysis:
         """The rollout with the worst outcome. Use this only if the change has a rollout."""
         return self.rollouts[0]
 
     @property
     def described_rollout(self) -> RolloutRun:
         """The worst run of `rollout`, including its rollback if the options ask for that."""
-        return self.rollout.run_with_undo if self.options.undo else self.rollout.reported_run
+        return (
+            self.worst_rollout.run_with_undo
+            if self.options.simulates_rollback
+            else self.worst_rollout.shown_run_report
+        )
 
     @property
     def world(self) -> World:
         """The cluster as the worst run leaves it."""
-        return self.worst.world
+        return self.worst_run.world
 
     @property
-    def placed(self) -> Result:
+    def placement_result(self) -> Result:
         """The simulation that shows on which nodes the new pods are placed."""
-        return self.placement or self.worst.result
+        return self.separate_placement_result or self.worst_run.result
 
     @property
-    def plane(self) -> ControlPlane:
-        return self.worst.scenario.control_plane
+    def control_plane(self) -> ControlPlane:
+        return self.worst_run.scenario.control_plane
 
     @property
     def before(self) -> Snapshot:
         """The cluster before all of the change."""
-        return self.options.before or self.worst.scenario.snapshot
+        return self.options.before or self.worst_run.scenario.snapshot
 
     @cached_property
     def writes(self) -> Sequence[Write]:
@@ -199,7 +203,7 @@ class ChangeResult(Record, dict=True):
     def succeeds_in_another_order(self, command: CommandResult) -> bool:
         """Return whether a command that fails in the worst run succeeds in another."""
         for run in filter(None, map(as_script_run, self.runs)):
-            ends = [end for end in run.ends if end.command == command.end.command]
+            ends = [end for end in run.command_ends if end.command == command.end.command]
             if ends and not any(end.fails for end in ends):
                 return True
         return False
@@ -226,8 +230,8 @@ class ChangeResult(Record, dict=True):
         """The summary of each rollout by its workload, and that of the drain under `DRAIN`."""
         summaries: dict[Owner | str, Summary] = {DRAIN: self.drain_summary} if self.drain else {}
         for rollout in self.rollouts:
-            with_undo = self.options.undo and rollout is self.rollouts[0]
-            summaries[rollout.worst.owner] = rollout.summary(self.effects, with_undo=with_undo)
+            with_undo = self.options.simulates_rollback and rollout is self.rollouts[0]
+            summaries[rollout.worst_run.owner] = rollout.summary(self.effects, with_undo=with_undo)
         return summaries
 
     @property
@@ -246,33 +250,37 @@ class ChangeResult(Record, dict=True):
         if not self.looks_ahead:
             return None
         # Leave out the workloads that get new pods, because the start of those is tested anyway.
-        with_new_pods = set(self.replacements.owners)
+        with_new_pods = set(self.on_delete_replacements.owners)
         if self.manifest_doubts is not None:  # the change consists of manifests
-            with_new_pods.update(target.owner for target in self.targets if target.change != SAME)
-        return NextRestarts(self.world, self.plane, self.before, with_new_pods)
+            with_new_pods.update(
+                target.owner for target in self.targets if target.difference != SAME
+            )
+        return NextRestarts(self.world, self.control_plane, self.before, with_new_pods)
 
     @cached_property
-    def replacements(self) -> OnDeleteReplacements:
+    def on_delete_replacements(self) -> OnDeleteReplacements:
         """The test of the pods that get a new template only when somebody deletes them."""
         # For manifests, each rollout is simulated on its own, and that includes these deletions.
         is_simulated_here = self.looks_ahead and self.manifest_doubts is None
-        return OnDeleteReplacements(self.worst, self.targets if is_simulated_here else ())
+        return OnDeleteReplacements(self.worst_run, self.targets if is_simulated_here else ())
 
     @cached_property
-    def next_runs(self) -> NextRuns | None:
+    def next_cron_job_runs(self) -> NextRuns | None:
         """The test of the next runs of CronJobs; None unless `looks_ahead`."""
         if not self.looks_ahead:
             return None
         return NextRuns(
-            self.world, self.plane, self.before, self.targets, self.writes, self.rolled_out
+            self.world, self.control_plane, self.before, self.targets, self.writes, self.rolled_out
         )
 
     @cached_property
     def workloads_lacking_pods(self) -> Collection[ObjectName]:
         """The workloads that do not get their pods, now or after a restart."""
-        unfinished = (owner for owner, run in rollouts_in(self.worst).items() if not run.complete)
-        failing_restarts = self.restarts.failing if self.restarts else ()
-        owners = (*unfinished, *failing_restarts, *self.replacements.failing)
+        unfinished = (
+            owner for owner, run in rollouts_in(self.worst_run).items() if not run.complete
+        )
+        failing_restarts = self.restarts.newly_failing if self.restarts else ()
+        owners = (*unfinished, *failing_restarts, *self.on_delete_replacements.newly_failing)
         names = {ObjectName(*owner) for owner in owners}
         names.update(name for name, obstacle in self.start_obstacles if obstacle.is_certain)
         in_parts = ((issue.topic, issue.origin) for issue in self.issues_of_parts)
@@ -284,7 +292,7 @@ class ChangeResult(Record, dict=True):
     @property
     def is_ok_but_for_doubts(self) -> bool:
         """Whether only doubts keep the change from being OK: in the simulation, it completes."""
-        completes = self.worst.succeeds and not any(
+        completes = self.worst_run.succeeds and not any(
             effect.ends_with_fewer_pods for effect in self.effects
         )
         return completes and self.assessment.verdict is Verdict.NOT_CHECKED
@@ -292,13 +300,13 @@ class ChangeResult(Record, dict=True):
     def worst_run_for(self, risk: Risk) -> Simulated:
         """Return the run in which the workload of a risk fares worst."""
         if (effect := risk.effect) is None:
-            return self.worst
+            return self.worst_run
 
         def ready_pods(run: Simulated) -> tuple[int, int]:
-            effect_in_run = run.result.reader.effect(effect.owner)
+            effect_in_run = run.result.effect_reader.effect_on(effect.owner)
             return effect_in_run.after.min, effect_in_run.lowest.min
 
-        return min((self.worst, *self.runs), key=ready_pods)
+        return min((self.worst_run, *self.runs), key=ready_pods)
 
     @cached_property
     def issues(self) -> Sequence[Issue]:
@@ -307,7 +315,9 @@ class ChangeResult(Record, dict=True):
 
     def risks_of(self, part: Owner | str) -> list[Risk]:
         """Return the risks of one part of the change: a rollout, by its workload, or `DRAIN`."""
-        return [issue for issue in self.issues if isinstance(issue, Risk) and issue.part == part]
+        return [
+            issue for issue in self.issues if isinstance(issue, Risk) and issue.change_part == part
+        ]
 
     @cached_property
     def assessment(self) -> Assessment:
@@ -315,7 +325,7 @@ class ChangeResult(Record, dict=True):
         old = self.world.initial.store.workloads
         new = self.world.store.workloads
         rolled_out = [
-            (old.get(owner), new[owner]) for owner in rollouts_in(self.worst) if owner in new
+            (old.get(owner), new[owner]) for owner in rollouts_in(self.worst_run) if owner in new
         ]
         assessment = Assessment.of_issues(self.issues)
         if not (self.writes or rolled_out):

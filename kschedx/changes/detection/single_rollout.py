@@ -36,19 +36,24 @@ def assess_alone(
     meanwhile can block the rollout. With `undo`, the rollback of a stuck rollout is simulated.
     """
     dips = {} if dip is None else {rollout.owner: dip}
-    options = AssessmentOptions(new_pods=new_pods, undo=undo, looks_ahead=False, dips=dips)
+    options = AssessmentOptions(
+        tests_arriving_pods=new_pods,
+        simulates_rollback=undo,
+        looks_ahead=False,
+        replicas_during_dips=dips,
+    )
     rollout = replace(rollout, recovery=Recovery.FULL, deletes_old_pods=True)
     return simulate_orders(rollout, options, detect)
 
 
 def rollout_cause(result: ChangeResult) -> str:
     """Return a clause on why the rollout gets stuck, or else the reason for the verdict."""
-    return result.summaries[result.rollout.worst.owner].cause or result.assessment.reason
+    return result.summaries[result.worst_rollout.worst_run.owner].cause or result.assessment.reason
 
 
 def rollout_effects(result: ChangeResult) -> tuple[Effect, ...]:
     """Return what the rollout does to Ready pods, which is nothing if its template is refused."""
-    return () if result.rollout.is_refused else result.effects
+    return () if result.worst_rollout.is_refused else result.effects
 
 
 def rollout_rows(result: ChangeResult) -> tuple[Row, ...]:
@@ -60,7 +65,7 @@ def suspected_fields(analysis: RolloutAnalysis, item: Object) -> tuple[SuspectFi
     """Return the fields of the workload `item` that may be at fault if its rollout is stuck."""
     # If other pods ("thieves") have taken the room that the rollout freed, those are at fault,
     # and not the pod template.
-    pending = None if analysis.run.thieves else analysis.pending_investigation
+    pending = None if analysis.run_report.thieves else analysis.pending_investigation
     template_fields = fields_for_diagnosis(pending.diagnosis, pending.evidence) if pending else ()
     if source := template_source_of(item):  # the template is in another workload
         holder = ObjectName(*source)

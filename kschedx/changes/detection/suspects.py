@@ -38,7 +38,7 @@ _SPREAD: Final = ("topologySpreadConstraints", Where(("whenUnsatisfiable",), "Do
 
 def in_pod(*path: str | int | Where) -> SuspectField:
     """Name a field of the pod spec, such as "priorityClassName", as a possible cause."""
-    return SuspectField(path, in_pod=True)
+    return SuspectField(path, is_in_pod_spec=True)
 
 
 def fields_at(*paths: str) -> tuple[SuspectField, ...]:
@@ -130,7 +130,7 @@ def container_resource_fields(name: str, resource: str, side: str) -> Iterator[S
 
 def fields_for_obstacle(obstacle: StartObstacle) -> tuple[SuspectField, ...]:
     """Return the fields that may hold what keeps a pod from starting."""
-    if required := obstacle.requirement:
+    if required := obstacle.missing_object:
         # A ConfigMap or Secret can be named by one variable, by `envFrom` or by a volume.
         kind = required.kind[0].lower() + required.kind[1:]  # "configMap" or "secret"
         by_name = Where(("name",), required.name)
@@ -213,8 +213,8 @@ def _blame_requests(evidence: Evidence) -> Iterator[SuspectField]:
     another reason.
     """
     shortage = evidence.shortage
-    # `others` are the nodes with another reason. No request sets the number of pods on a node.
-    if shortage is not None and not shortage.others and shortage.resource != PODS:
+    # `other_rejection_groups` are the nodes with another reason. No request sets the number of pods on a node.
+    if shortage is not None and not shortage.other_rejection_groups and shortage.resource != PODS:
         yield from request_fields(evidence.pod.spec, shortage.resource)
 
 

@@ -27,10 +27,10 @@ from kschedx.replay.simulate.controllers.statefulset_claims import (
 
 def lost_unread_claims(change: ChangeResult, before: Snapshot) -> Iterator[PersistentVolumeClaim]:
     """Yield a stand-in, without a spec, for each lost claim that `before` does not have."""
-    if before.complete and before.read(PersistentVolumeClaim):
+    if before.complete and before.was_read(PersistentVolumeClaim):
         return
     for item in (item for kind in ROLLED_OUT for item in before.all(kind).values()):
-        if item.claim_templates and not before.read(PersistentVolumeClaim, item.namespace):
+        if item.claim_templates and not before.was_read(PersistentVolumeClaim, item.namespace):
             yield from _lost_claims_of(item, change, before)
 
 
@@ -42,7 +42,7 @@ def _lost_claims_of(
         write for write in change.writes if write.name == name and not isinstance(write, Refused)
     ]
     final = change.world.store.workloads.get(Owner.of(item))
-    later = (*(write.after.typed for write in writes), final)
+    later = (*(write.after.typed_object for write in writes), final)
     versions = [version for version in later if isinstance(version, Workload)]
     claims = list(_claims_of_placed_pods(item, before))
     lost = [claim for ordinal, claim in claims if _is_scaled_away(ordinal, item, versions)]
@@ -50,7 +50,7 @@ def _lost_claims_of(
     is_deleted = final is None or final.metadata.uid != item.metadata.uid
     if not is_deleted or any(orphans_dependents(write) for write in writes):
         return lost
-    deletions = (write.before.typed for write in writes if write.after.typed is None)
+    deletions = (write.before.typed_object for write in writes if write.after.typed_object is None)
     as_deleted = next((old for old in deletions if isinstance(old, Workload)), item)
     if deletes_claims_with_set(as_deleted):
         return [claim for _, claim in claims]

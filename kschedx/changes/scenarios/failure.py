@@ -41,7 +41,7 @@ class Failure(Scenario):
     def simulate(self, choices: Choices | None = None) -> SimulatedFailure:
         """Simulate the failure in the order of events that `choices` selects."""
         store = self.control_plane.initial_state(self.snapshot).store
-        pods = store.pods.on_nodes(set(self.action.names))
+        pods = store.pods.on_nodes(set(self.action.node_names))
         change = Change(
             (self.action, SettleNewPods()),
             watched=frozenset(filter(None, map(store.workload_of, pods))),
@@ -91,7 +91,7 @@ class SimulatedFailure(Record, dict=True):
         # `why_no_eviction` has the failed nodes whose pods the node controller does not evict.
         if not (world.why_no_eviction and effect.ends_with_fewer_pods):
             return effect
-        if all(map(world.is_dead, world.cluster.nodes)):
+        if all(map(world.is_node_dead, world.cluster.nodes)):
             return effect
         # Nothing replaces a bare pod. A pod with an ordinal keeps its name, and so blocks its
         # replacement, for as long as its node is down.
@@ -117,7 +117,11 @@ class SimulatedFailure(Record, dict=True):
     @property
     def down_workloads(self) -> list[Effect]:
         """The workloads that are known to end with no Ready pod."""
-        return [effect for effect in self.effects if effect.ends_down and not effect.not_checked]
+        return [
+            effect
+            for effect in self.effects
+            if effect.ends_with_no_ready_pod and not effect.not_checked
+        ]
 
     @cached_property
     def below_budget(self) -> dict[Owner, str]:
@@ -147,10 +151,14 @@ class SimulatedFailure(Record, dict=True):
         Such a pod still has its volume, or the name that its replacement needs in a StatefulSet.
         """
         world = self.world
-        unready = [live for live in world.store.pods.unsettled() if live.node and not live.terminal]
+        unready = [
+            live
+            for live in world.store.pods.unready_or_terminating()
+            if live.node and not live.terminal
+        ]
         volume_holders: set[str] = set()
         for live in unready:
-            if not world.is_dead(live.node):
+            if not world.is_node_dead(live.node):
                 for volume in world.attachments.attached_elsewhere(live.pod, world.snapshot):
                     volume_holders.update(volume.pods)
         lost = (live for live in unready if live.node in world.failed_nodes and live.terminating)

@@ -53,7 +53,7 @@ def remaining_room_rows(world: World, live: LivePod) -> Iterator[Row]:
     remarks = list(_other_limits(world, live))
     is_detail = count >= _AMPLE_ROOM and not remarks
     for text in (room, *remarks):
-        yield Row(Label.ROOM, text, is_detail=is_detail, is_computed=True)
+        yield Row(Label.ROOM, text, is_detail=is_detail, is_from_simulation=True)
 
 
 def _extra_pod_like(pod: Pod) -> Pod:
@@ -131,11 +131,13 @@ def _room_beside_daemons(world: World, live: LivePod) -> Iterator[Row]:
     used_up = [name for name, free in least_free.items() if not free]
     if used_up:
         where = inflect(len(nodes), "its node", "at least one of its nodes")
-        yield Row(Label.ROOM, f"no free {' or '.join(used_up)} on {where}", is_computed=True)
+        yield Row(Label.ROOM, f"no free {' or '.join(used_up)} on {where}", is_from_simulation=True)
     elif least_free:
         amounts = [f"{show_amount(name, free)} {name}" for name, free in least_free.items()]
         where = inflect(len(nodes), "its node", "each of its nodes")
-        yield Row(Label.ROOM, f"at least {join_all(amounts)} free on {where}", is_computed=True)
+        yield Row(
+            Label.ROOM, f"at least {join_all(amounts)} free on {where}", is_from_simulation=True
+        )
 
 
 def _other_limits(world: World, live: LivePod) -> Iterator[str]:

@@ -32,8 +32,8 @@ def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     from kschedx.diagnosis.diagnoses.scheduler.undecided import resources_to_save
     from kschedx.model.cluster.wording.printed_commands import save_objects_command
 
-    # `unread` has the kinds that the cluster was asked for in vain. Saving them would fail too.
-    if forbidden := sorted(snapshot.unread.intersection(kinds)):
+    # `unreadable_kinds` has the kinds that the cluster was asked for in vain. Saving them would fail too.
+    if forbidden := sorted(snapshot.unreadable_kinds.intersection(kinds)):
         text = f"ask for the right to list {join_few_names(forbidden)} objects, if you lack it"
         return (Row(Label.CHECK, text),)
     resources = resources_to_save(kinds)
@@ -62,7 +62,7 @@ def _unread_kinds(world: World, key: str) -> Iterator[str]:
         return
     # Replay the scheduler with every rule, and collect the causes that say "this was not read".
     attempt = world.scheduler.attempt(live.view, world.cluster, every_rule=True, dry_runs=False)
-    causes = [cause for group in attempt.grouped.alike for cause in group.example.causes]
-    if attempt.prefilter:
-        causes += attempt.prefilter.causes
+    causes = [cause for group in attempt.grouped_traces.alike for cause in group.first_trace.causes]
+    if attempt.prefilter_rejection:
+        causes += attempt.prefilter_rejection.causes
     yield from (cause.kind for cause in causes if isinstance(cause, SnapshotLacks))

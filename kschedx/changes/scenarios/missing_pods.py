@@ -63,7 +63,7 @@ def _why_not_started(world: World, unready: Iterable[LivePod], new_pod: str) -> 
         if world.initial.has_pod(live):
             continue
         if obstacle := world.cannot_start.get(live.uid):
-            symptom = f"{pod_name(world, live, new_pod)} {obstacle.predicate}"
+            symptom = f"{pod_name(world, live, new_pod)} {obstacle.verb_phrase}"
             return Summary(obstacle.clause, symptom=symptom)
         if volumes := world.attachments.attached_elsewhere(live.pod, world.snapshot):
             why = volumes[0].sentence(live.pod.namespace)
@@ -96,7 +96,7 @@ def _why_too_many(world: World, owner: Owner) -> Summary:
 def describe_unreachable_volume(world: World, owner: Owner) -> str:
     """Return a clause on a workload's volume that no working node can reach; else ""."""
     working_node_labels = [
-        node.labels for name, node in world.cluster.nodes.items() if not world.is_dead(name)
+        node.labels for name, node in world.cluster.nodes.items() if not world.is_node_dead(name)
     ]
     for live in active_pods_of(owner, world.initial.store):
         for claim, volume in bound_volumes(live.pod, world.snapshot):
@@ -116,7 +116,9 @@ def describe_unreachable_volume(world: World, owner: Owner) -> str:
 
 def has_unknown_roles(world: World, owner: Owner) -> bool:
     """Return whether an unknown operator runs the workload, whose pods may then differ in role."""
-    return owner in world.store.workloads and controller_of(world, owner).basis is Basis.ASSUMED
+    return (
+        owner in world.store.workloads and controller_of(world, owner).model_basis is Basis.ASSUMED
+    )
 
 
 def why_undecided(world: World, owner: Owner) -> str:

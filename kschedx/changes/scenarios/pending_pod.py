@@ -48,9 +48,11 @@ def with_rollout_deadlock(evidence: Evidence, world: World) -> Evidence:
     Return the evidence unchanged if the pod fits a node, or is not rejected by the nodes.
     """
     attempt = evidence.attempt
-    # `held` and `prefilter` are rejections before any node is tried. `winners` are nodes that fit.
-    is_rejected_by_nodes = attempt.held is None and attempt.prefilter is None
-    if attempt.winners or not (is_rejected_by_nodes and world.scheduler.serves(attempt.pod)):
+    # `pre_enqueue_rejection` and `prefilter_rejection` are rejections before any node is tried. `best_nodes` are nodes that fit.
+    is_rejected_by_nodes = (
+        attempt.pre_enqueue_rejection is None and attempt.prefilter_rejection is None
+    )
+    if attempt.best_nodes or not (is_rejected_by_nodes and world.scheduler.serves(attempt.pod)):
         return evidence
     deadlock = deadlock_of(attempt.pod, evidence.cluster, world.scheduler)
     return replace(evidence, what_if=replace(evidence.what_if, deadlock=deadlock))
@@ -59,7 +61,7 @@ def with_rollout_deadlock(evidence: Evidence, world: World) -> Evidence:
 def evidence_with_autoscaler(world: World, live: LivePod) -> Evidence:
     """Like `evidence_of`, with the reason why the autoscaler adds no node for the pod."""
     evidence = with_autoscaler(evidence_of(world, live), world)
-    return replace(evidence, planned=not world.initial.has_pod(live))
+    return replace(evidence, is_from_unapplied_manifest=not world.initial.has_pod(live))
 
 
 def with_autoscaler(evidence: Evidence, world: World) -> Evidence:
@@ -68,8 +70,8 @@ def with_autoscaler(evidence: Evidence, world: World) -> Evidence:
     Return the evidence unchanged if the autoscaler has no answer, or adds a node that will work.
     """
     answer = scale_up(world, evidence.pod)
-    # `trouble` is a reason why the new node may never run the pod.
-    if answer is None or (answer.adds_node and not answer.trouble):
+    # `new_node_problem` is a reason why the new node may never run the pod.
+    if answer is None or (answer.adds_node and not answer.new_node_problem):
         return evidence
 
     # A diagnosis may also ask about another pod, such as a changed copy of this one.
@@ -99,7 +101,7 @@ def pending_summary(
     from kschedx.diagnosis.investigation import Investigation
 
     symptom = f"{name} stays Pending"
-    if evidence.attempt.winners:
+    if evidence.attempt.best_nodes:
         return Summary("it fits a node, but nothing makes the scheduler retry it", symptom=symptom)
     # Leads blame a component by events and ages, which a simulated pod does not have.
     investigation = Investigation(
@@ -114,12 +116,16 @@ def pending_summary(
             for row in rows
         ]
 
-    # The reason gets long if some nodes lack room, and `others` reject the pod for other causes.
+    # The reason gets long if some nodes lack room, and `other_rejection_groups` reject the pod for other causes.
     shortage = evidence.shortage
     reason = investigation.reason
-    if shortage is not None and shortage.others and len(reason.split()) > _MAX_REASON_WORDS:
+    if (
+        shortage is not None
+        and shortage.other_rejection_groups
+        and len(reason.split()) > _MAX_REASON_WORDS
+    ):
         short_reason = f"the nodes that it may use have {describe_shortage(shortage, evidence)}"
-        rows.append(Row(Label.NODES, reason, is_computed=True))
+        rows.append(Row(Label.NODES, reason, is_from_simulation=True))
         return Summary(short_reason, tuple(rows), symptom=symptom)
     shared_cause = investigation.diagnosis.shared_reason(evidence)
     return Summary(reason, tuple(rows), symptom=symptom, shared_cause=shared_cause)

@@ -58,7 +58,7 @@ def why_not_removed(world: World, live: LivePod) -> str:
     kubelet of n1 does not respond".
     """
     if live.node in world.initial.dead_nodes or live.node in world.failed_nodes:
-        return f"is deleted, but {world.initial.why_dead(live.node)}"
+        return f"is deleted, but {world.initial.why_node_is_dead(live.node)}"
     if finalizers := live.pod.blocking_finalizers:
         return f"is deleted, but held by the finalizer {join_few_names(finalizers)}"
     return "is deleted, but has not stopped long after its grace period"
@@ -71,8 +71,8 @@ def describe_unready_pod(live: LivePod, world: World) -> str:
     """
     status = live.pod.status
     on_node = f"is on {live.node}"
-    if world.is_dead(live.node):
-        return f"is not Ready, and {world.initial.why_dead(live.node)}"
+    if world.is_node_dead(live.node):
+        return f"is not Ready, and {world.initial.why_node_is_dead(live.node)}"
     fault = fault_of(live.pod, world.initial.cluster)
     has_restarted = any(container.restart_count for container in status.container_statuses)
     if fault is not None and has_restarted:

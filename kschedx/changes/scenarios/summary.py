@@ -38,7 +38,7 @@ class Summary(Record):
     symptom: str = ""
     """A clause that `cause` explains, such as "the new pod stays Pending"; may be empty."""
 
-    dips: tuple[Row, ...] = ()
+    dip_rows: tuple[Row, ...] = ()
     """The rows on a temporary drop in Ready pods.
 
     They are apart from `rows`, because the verdict or the table of workloads may say the same.
@@ -142,8 +142,8 @@ def unseen_pods_doubt(clause: str) -> Doubt:
 def unread_budgets_doubt(world: World) -> Doubt:
     """Return the doubt that no PodDisruptionBudgets were read, with advice on how to get them."""
     message = "no PodDisruptionBudgets were read: if there is none, add --complete"
-    as_read = world.snapshot.as_read or world.snapshot
-    if PodDisruptionBudget.kind_name in as_read.unread:
+    as_read = world.snapshot.before_changes or world.snapshot
+    if PodDisruptionBudget.kind_name in as_read.unreadable_kinds:
         message = "no PodDisruptionBudgets were read, as they could not be listed"
     rows = how_to_save_rows(as_read, PodDisruptionBudget.kind_name)
     return Doubt(

@@ -7,7 +7,7 @@ and a table of each workload's Ready pods (`table`). Much of the code keeps thes
 repeating each other. A row or line marked `is_detail` is shown only with --details.
 
 A risk has an `effect` if it is about a workload's Ready pods, and that workload is then in the
-table. Its `part_of` is a clause on a deleted namespace, if the risk comes from that deletion; else
+table. Its `namespace_deletion_clause` is a clause on a deleted namespace, if the risk comes from that deletion; else
 it is empty.
 """
 
@@ -70,7 +70,7 @@ class Assessment(Record):
     def of(cls, risks: Iterable[Risk], doubts: Iterable[Doubt] = ()) -> Self:
         """Return an assessment with the worst risks first, and without repeated risks or doubts."""
         by_key: dict[RiskKey, Risk] = {}
-        for risk in sorted(risks, key=lambda risk: risk.order):
+        for risk in sorted(risks, key=lambda risk: risk.sort_key):
             by_key.setdefault(risk.key, risk)
         distinct_doubts: dict[DoubtKey, Doubt] = {}
         by_message: dict[str, Doubt] = {}
@@ -90,7 +90,7 @@ class Assessment(Record):
         return cls.of(risks, doubts)
 
     @classmethod
-    def across(cls, parts: Sequence[Self]) -> Self:
+    def combine(cls, parts: Sequence[Self]) -> Self:
         """Combine the assessments of several changes."""
         combined = cls.of_issues([issue for part in parts for issue in part.all_issues])
         assumptions = dict.fromkeys(assumption for part in parts for assumption in part.assumptions)
@@ -134,28 +134,30 @@ class Assessment(Record):
             return worst
         return next((risk for risk in self.risks if risk.code is RiskCode.DATA_LOSS), worst)
 
-    def text(self, if_ok: str) -> str:
+    def verdict_text(self, if_ok: str) -> str:
         """Return the opening sentences, such as "Stuck: the rollout of ... would deadlock".
 
         `if_ok` is a clause on what the change does, for the case that it has no risk or doubt.
         """
-        word = self.verdict.word
+        word = self.verdict.headline_word
         if not self.risks and not self.doubts:
             return f"{word}: {if_ok}."
         if not self.risks:
-            return f"{word}: {_with_line(self.doubts[0].message, self.doubts[0].line)}."
+            return f"{word}: {_with_line(self.doubts[0].message, self.doubts[0].script_line)}."
 
         worst = self.risks[0]
         if self.leading_risk is not worst:
             # The change gets stuck and also loses data. One sentence says both.
             loss = self.leading_risk
-            loss_clause = _with_line(loss.part_of or loss.clause, loss.line)
+            loss_clause = _with_line(
+                loss.namespace_deletion_clause or loss.clause, loss.script_line
+            )
             opening = f"{word}: {loss_clause}, and {worst.clause}."
             return f"{opening} {as_sentence_keeping_names(loss.cause)}" if loss.cause else opening
 
-        # `part_of` is set if the risk comes from the deletion of a whole namespace.
-        opening = f"{word}: {_with_line(worst.part_of or worst.clause, worst.line)}."
-        if worst.part_of:
+        # `namespace_deletion_clause` is set if the risk comes from the deletion of a whole namespace.
+        opening = f"{word}: {_with_line(worst.namespace_deletion_clause or worst.clause, worst.script_line)}."
+        if worst.namespace_deletion_clause:
             if worst.code is RiskCode.REMOVED:
                 return opening  # it is obvious that the namespace's workloads go with it
             opening += f" {as_sentence(worst.clause)}"
@@ -165,7 +167,9 @@ class Assessment(Record):
     @property
     def names_deleted_namespace(self) -> bool:
         """Whether the opening sentences say that the change deletes a namespace."""
-        return bool(self.risks and (self._damage_despite_stop() or self.risks[0]).part_of)
+        return bool(
+            self.risks and (self._damage_despite_stop() or self.risks[0]).namespace_deletion_clause
+        )
 
     def _describe_further_harm(self) -> str:
         """Return a sentence on what a refused or stuck change destroys, or on other workloads.
@@ -174,10 +178,10 @@ class Assessment(Record):
         """
         worst = self.risks[0]
         if destroyed := self._damage_despite_stop():
-            return as_sentence(destroyed.part_of or destroyed.clause)
+            return as_sentence(destroyed.namespace_deletion_clause or destroyed.clause)
         if same_risks := self._risks_named_with_worst:
             return f"{same_risk_clause(worst, same_risks)}."
-        subjects = {r.workload for r in self.risks if r.effect and r.effect.is_subject}
+        subjects = {r.workload for r in self.risks if r.effect and r.effect.is_change_target}
         if len(self._other_workloads) == 1 and self._other_workloads <= subjects:
             # "1 more workload" would be read as another one than that which the user changes.
             (subject,) = self._other_workloads
@@ -203,7 +207,7 @@ class Assessment(Record):
         """
         worst, *others = self.risks
         is_long = len(worst.message.split()) > _MAX_WORDS_BEFORE_NAMES
-        if self._damage_despite_stop() or worst.part_of or is_long:
+        if self._damage_despite_stop() or worst.namespace_deletion_clause or is_long:
             return []
         same_risks = [risk for risk in others if is_same_risk(worst, risk)]
         covers_all_workloads = {risk.workload for risk in same_risks} == self._other_workloads
@@ -224,7 +228,9 @@ class Assessment(Record):
                 return risk
             if not risk.effect:
                 continue
-            takes_other_workload_down = risk.effect.ends_down and risk.workload != worst.workload
+            takes_other_workload_down = (
+                risk.effect.ends_with_no_ready_pod and risk.workload != worst.workload
+            )
             # Of a refused change, the user expects no effect on any pod.
             if takes_other_workload_down or worst.verdict is Verdict.REFUSED:
                 return risk
@@ -240,7 +246,7 @@ class Assessment(Record):
             yield from self.doubts[0].rows
             further_doubts = self.doubts[1:]
         for position, doubt in enumerate(further_doubts):
-            text = _with_line(doubt.message, doubt.line)
+            text = _with_line(doubt.message, doubt.script_line)
             yield Row(Label.UNSURE, text, is_detail=position >= _MAX_ROWS)
             for row in doubt.rows:
                 # Under its own label, such as Why, the row would seem to explain the verdict.
@@ -266,7 +272,7 @@ class Assessment(Record):
         worst = self.risks[0]
         if self.leading_risk is not worst and worst.cause:
             # The opening sentences give the cause of the lost data instead.
-            yield Row(Label.WHY, worst.cause, is_computed=True)
+            yield Row(Label.WHY, worst.cause, is_from_simulation=True)
         yield from worst.rows
         yield from self._causes_of_other_losses()
         yield from self._harm_rows()
@@ -294,7 +300,10 @@ class Assessment(Record):
                 or risk.workload in stuck_workloads
             )
             yield Row(
-                label, f"{risk.workload}: {risk.cause}", is_detail=is_detail, is_computed=True
+                label,
+                f"{risk.workload}: {risk.cause}",
+                is_detail=is_detail,
+                is_from_simulation=True,
             )
             explained_workloads.add(risk.workload)
             given_causes.add(risk.cause)
@@ -309,7 +318,7 @@ class Assessment(Record):
         group_of_worst, *other_groups = groups
         same_as_worst = group_of_worst[1:]
         if same_as_worst and not self._risks_named_with_worst:
-            yield Row(Label.HARM, same_risk_clause(worst, same_as_worst), is_computed=True)
+            yield Row(Label.HARM, same_risk_clause(worst, same_as_worst), is_from_simulation=True)
 
         shown_singly = []
         for group in other_groups[:_MAX_ROWS]:
@@ -319,7 +328,7 @@ class Assessment(Record):
                 all_have_cause = all(risk.cause for risk in group)
                 cause = (first.shared_cause or first.cause) if all_have_cause else ""
                 text = ": ".join(filter(None, (shared_clause(group), cause)))
-                yield Row(Label.HARM, _with_line(text, first.line), is_computed=True)
+                yield Row(Label.HARM, _with_line(text, first.script_line), is_from_simulation=True)
             else:
                 shown_singly.append(first)
 
@@ -327,8 +336,8 @@ class Assessment(Record):
         worst_is_harm = worst.verdict not in _STOPPING_VERDICTS and worst.code is not RiskCode.HELD
         harms = list(self.risks) if worst_is_harm else others
         for risk in harms:
-            text = _with_line(risk.clause if risk.effect else risk.message, risk.line)
-            yield Row(Label.HARM, text, is_detail=risk not in shown_singly, is_computed=True)
+            text = _with_line(risk.clause if risk.effect else risk.message, risk.script_line)
+            yield Row(Label.HARM, text, is_detail=risk not in shown_singly, is_from_simulation=True)
 
     def _risks_not_shown_elsewhere(self) -> list[Risk]:
         """Return the risks that neither the opening sentences nor the table show."""
@@ -339,7 +348,7 @@ class Assessment(Record):
             return risks  # the Harm rows take the place of the table
         return [risk for risk in risks if not risk.effect]
 
-    def table(self, effects: Sequence[Effect]) -> EffectTable:
+    def effect_table(self, effects: Sequence[Effect]) -> EffectTable:
         """Return the table of Ready pods, which begins with the workloads that have a risk.
 
         `effects` say what the change does to each workload that it touches.
@@ -349,12 +358,14 @@ class Assessment(Record):
         for risk in self.risks:
             if risk.effect is not None:
                 at_risk.setdefault(risk.effect.owner, risk.effect)
-                notes.setdefault(risk.effect.owner, []).append(risk.note)
+                notes.setdefault(risk.effect.owner, []).append(risk.effect_note)
         other_effects = (effect for effect in effects if effect.owner not in at_risk)
         table = effect_table((*at_risk.values(), *other_effects), notes)
 
         # Leave the whole table to --details if it would only repeat the rest of the answer.
-        if (self._only_prevents_restarts or self._opening_covers_all_losses) and not table.rest:
+        if (
+            self._only_prevents_restarts or self._opening_covers_all_losses
+        ) and not table.hidden_line_summaries:
             shown_lines = [line for line in table.lines if not line.is_detail]
             if len(shown_lines) == len(at_risk):
                 lines = tuple(replace(line, is_detail=True) for line in table.lines)
@@ -380,7 +391,7 @@ class Assessment(Record):
             return False
         if any(risk.code is not RiskCode.NO_RESTART for risk in in_table):
             return False
-        if any(risk.effect.dips for risk in in_table if risk.effect):
+        if any(risk.effect.has_ready_pod_drop for risk in in_table if risk.effect):
             return False
         return len(grouped_risks(self.risks[1:])) <= _MAX_ROWS  # the Harm rows can name them all
 

@@ -46,7 +46,7 @@ class SuspectField(Record):
     """
 
     path: FieldPath
-    in_pod: bool = False
+    is_in_pod_spec: bool = False
     """Whether `path` is relative to the pod spec instead of the top of the manifest."""
     object: ObjectName | None = None
     """The object that has the field; None if that is the object of the `RiskOrigin`."""
@@ -55,7 +55,7 @@ class SuspectField(Record):
 
     def paths_in(self, kind: str) -> tuple[FieldPath, ...]:
         """Return the field's path from the top of an object of this kind, once per pod template."""
-        if not self.in_pod:
+        if not self.is_in_pod_spec:
             return ((*self.path,),)
         template_paths = workload_kind(kind).template_paths
         if len(template_paths) > 1:
@@ -111,7 +111,7 @@ class RiskOrigin(Record):
     outlook: Hidden[str] = ""
     """Sentences on the state after the change, such as "The 3 old pods keep serving." """
     facts: Hidden[RiskFacts | None] = None
-    suspects: Hidden[tuple[SuspectField, ...]] = ()
+    suspect_fields: Hidden[tuple[SuspectField, ...]] = ()
     """The fields that may be at fault. The first that the manifests contain is reported."""
     about: str = ""
     """The subject of the finding, such as a claim, a quota or a disruption budget.
@@ -128,7 +128,7 @@ class RiskOrigin(Record):
     Findings with the same cause have equal values. It is empty if the cause concerns only this
     object.
     """
-    shared_cause: Hidden[Hashable] = None
+    shared_cause_key: Hidden[Hashable] = None
     """The data that `cause` describes, if available. Findings are then grouped by it instead."""
     blames_other_object: Hidden[bool] = False
     """Whether `label` is about another object, such as a quota. It then goes in the headline."""
@@ -136,7 +136,7 @@ class RiskOrigin(Record):
     """Whether the problem is a mild case, such as a preemption whose victims all come back."""
     refusal: Hidden[CreationRefusal | None] = None
     """The API server's refusal of the object's pods, if that is the problem; else None."""
-    has_assumptions: Hidden[bool] = False
+    states_assumptions: Hidden[bool] = False
     """Whether `rows` already say what admission is assumed to add to pods, such as a sidecar."""
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that the object's change touches."""

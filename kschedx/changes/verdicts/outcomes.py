@@ -29,7 +29,7 @@ def change_outcome(assessment: Assessment) -> ChangeOutcome:
 
 def _outcome_of_risk(risk: Risk) -> ChangeOutcome:
     """Return the outcome that the change would have if this were its only risk."""
-    outcome = risk.outcome or _OUTCOME_BY_RISK_CODE.get(risk.code, ChangeOutcome.COMPLETES)
+    outcome = risk.outcome_override or _OUTCOME_BY_RISK_CODE.get(risk.code, ChangeOutcome.COMPLETES)
     if outcome is ChangeOutcome.STUCK and not risk.is_certain:
         return ChangeOutcome.AT_RISK
     return outcome

@@ -23,7 +23,7 @@ from kschedx.replay.simulate.effect import BARE_POD, Effect
 from kschedx.rows.row import Row
 
 DRAIN: Final = "drain"
-"""The value of `Risk.part` for a risk that was found in the simulation of a drain."""
+"""The value of `Risk.change_part` for a risk that was found in the simulation of a drain."""
 
 
 class Verdict(StrEnum):
@@ -38,7 +38,7 @@ class Verdict(StrEnum):
     OK = "ok"
 
     @property
-    def word(self) -> str:
+    def headline_word(self) -> str:
         """The word with which an answer begins."""
         return "OK" if self is Verdict.OK else self.replace("-", " ").capitalize()
 
@@ -213,7 +213,7 @@ class ChangeOutcome(StrEnum):
     """The commands change nothing that scheduling reads."""
 
     @property
-    def finding(self) -> bool:
+    def is_problem(self) -> bool:
         """Whether the outcome is a problem: `AT_RISK` or worse."""
         return self.rank <= ChangeOutcome.AT_RISK.rank
 
@@ -251,38 +251,38 @@ class Risk(Record):
     """What keeps the workload's new pods from running, in order; empty for other kinds of risk."""
     is_unavoidable: Hidden[bool] = False
     """Whether the change always has this risk, as a restart of a single replica has an outage."""
-    outcome: Hidden[ChangeOutcome | None] = None
+    outcome_override: Hidden[ChangeOutcome | None] = None
     """The outcome that the risk gives the change; None for the usual one of its `code`."""
     effect: Hidden[Effect | None] = None
     """The workload's Ready pods before, during and after the change; None if not relevant.
 
     It becomes a line in the answer's table of Ready pods.
     """
-    note: Hidden[str] = ""
+    effect_note: Hidden[str] = ""
     """The remark at the end of that line of the table, such as "down for about 5m"."""
-    weight: Hidden[tuple[int, ...]] = ()
+    sort_weight: Hidden[tuple[int, ...]] = ()
     """A sort key. Among risks with the same code, the one with the greater weight comes first."""
     rows: Hidden[tuple[Row, ...]] = ()
     """Labelled lines with the facts behind `cause`. The answer shows those of the worst risk."""
-    line: Hidden[int] = 0
+    script_line: Hidden[int] = 0
     """The line of the user's script that causes the risk; 0 if no single line does."""
     topic: Hidden[RiskTopic] = RiskTopic.OTHER
     origin: Hidden[RiskOrigin | None] = None
     """The object written by the change that causes the risk; None if no single one does."""
-    others: Hidden[tuple[ObjectName, ...]] = ()
+    affected_objects: Hidden[tuple[ObjectName, ...]] = ()
     """The objects that a risk without a workload concerns, such as deleted claims."""
 
-    part: Hidden[Owner | str] = ""
+    change_part: Hidden[Owner | str] = ""
     """The part of the change in which the risk was found.
 
     It is the workload of a rollout, or `DRAIN`, or empty for neither.
     """
-    part_of: Hidden[str] = ""
+    namespace_deletion_clause: Hidden[str] = ""
     """A clause on the deletion of a namespace, if the risk is a part of that; else empty.
 
     The answer then begins with this clause.
     """
-    refused: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
+    refused_fields: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
     """The objects that the API server refuses, each with its field, if that is the risk."""
     says_is_down: Hidden[bool] = False
     """Whether `clause` says that a stuck rollout leaves the workload with no Ready pod."""
@@ -317,7 +317,9 @@ class Risk(Record):
             has_origin_text=True,
         )
 
-    def caused_by(self, topic: RiskTopic, origin: RiskOrigin, *, says_same: bool = False) -> Self:
+    def with_topic_and_origin(
+        self, topic: RiskTopic, origin: RiskOrigin, *, says_same: bool = False
+    ) -> Self:
         """Return the risk with this topic and origin, and with its own text unchanged.
 
         `says_same` is True if the origin describes this very risk, and not only its cause.
@@ -345,8 +347,8 @@ class Risk(Record):
     @published
     def objects(self) -> tuple[ObjectName, ...]:
         """The objects that it concerns. `--accept CODE=KIND/NAMESPACE/NAME` must name them all."""
-        if self.others:
-            return self.others
+        if self.affected_objects:
+            return self.affected_objects
         name = self.workload or (self.origin and self.origin.object)
         return (name,) if name else ()
 
@@ -371,9 +373,9 @@ class Risk(Record):
         return (self.effect.lowest, self.effect.after) == (other.effect.lowest, other.effect.after)
 
     @property
-    def order(self) -> tuple[object, ...]:
+    def sort_key(self) -> tuple[object, ...]:
         """The sort key that puts the worst risk first."""
-        heaviest_first = tuple(-weight for weight in self.weight)
+        heaviest_first = tuple(-weight for weight in self.sort_weight)
         return (
             self.verdict.rank,
             list(RiskCode).index(self.code),
@@ -406,7 +408,7 @@ class Doubt(Record):
     """True if it is unknown whether the change completes; False if only its safety is unknown."""
     rows: Hidden[tuple[Row, ...]] = ()
     """Labelled lines with the facts behind the doubt."""
-    line: Hidden[int] = 0
+    script_line: Hidden[int] = 0
     """The line of the user's script that the doubt is about; 0 if there is no single one."""
     topic: Hidden[RiskTopic] = RiskTopic.OTHER
     origin: Hidden[RiskOrigin | None] = None
@@ -467,7 +469,9 @@ def attribute_to_object(issue: Issue, name: ObjectName, facts: RiskFacts | None 
         origin = RiskOrigin(name, issue.message, rows=issue.rows, about="safety")
         return replace(issue, is_about_outcome=False).with_origin(issue.origin or origin)
     origin = RiskOrigin(name, issue.clause, issue.cause, issue.rows, facts=facts)
-    return issue.caused_by(RiskTopic.OTHER, replace(origin, about=issue.code), says_same=True)
+    return issue.with_topic_and_origin(
+        RiskTopic.OTHER, replace(origin, about=issue.code), says_same=True
+    )
 
 
 def origin_of(issue: Issue) -> RiskOrigin:

@@ -32,7 +32,7 @@ def is_same_risk(risk: Risk, other: Risk) -> bool:
     Of many risks only the worst are explained, so `other` may have no cause.
     """
     # A stuck drain has the same code as a stuck rollout, but is a different problem.
-    if risk.code not in _GROUPABLE_CODES or DRAIN in (risk.part, other.part):
+    if risk.code not in _GROUPABLE_CODES or DRAIN in (risk.change_part, other.change_part):
         return False
     if risk.workload is None or other.workload is None:
         return False
@@ -45,8 +45,8 @@ def is_same_risk(risk: Risk, other: Risk) -> bool:
 def _comparison_key(risk: Risk) -> tuple[object, ...]:
     """Return the values that must be equal for two risks to count as the same."""
     # The note of an outage says how deep and how long it is.
-    extent = risk.note if risk.code is RiskCode.OUTAGE else ""
-    return risk.code, risk.is_certain, risk.outcome, extent
+    extent = risk.effect_note if risk.code is RiskCode.OUTAGE else ""
+    return risk.code, risk.is_certain, risk.outcome_override, extent
 
 
 def grouped_risks(risks: Iterable[Risk]) -> list[list[Risk]]:

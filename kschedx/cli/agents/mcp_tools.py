@@ -130,7 +130,7 @@ class Tools:
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
             label_selector = parse_selector_text(selector)
             question = WhyQuestion(
-                None, namespace, label_selector, with_fixes=True, spread=map_in_processes
+                None, namespace, label_selector, with_fixes=True, parallel_map=map_in_processes
             )
             return why(snapshot, question, setup)
 
@@ -242,7 +242,7 @@ class Tools:
                     raise KschedxError("no-workload", "a change needs a workload")
                 return simulate_all(snapshot, setup, UpgradeOptions(), namespace)
             to = _parse_change(manifests, base, namespace, snapshot) if manifests else None
-            change = replace(edits.parse(), to=to)
+            change = replace(edits.parse(), manifest_change=to)
             # This contacts the API server only with --dry-run=server or --read-keys.
             snapshot = self._cluster.query_server(
                 snapshot, lambda s: writes_of_change(s, setup, (workload, namespace), change)
@@ -354,7 +354,7 @@ class Tools:
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
             programs = ScriptPrograms(self._cluster.sources)
-            readers = Readers(defaults=programs.kubectl_defaults)
+            readers = Readers(read_default_flags=programs.kubectl_defaults)
             if self._renders:
                 readers = replace(
                     readers,
@@ -401,7 +401,7 @@ class Tools:
             if nodes and selector:
                 raise KschedxError("usage", "give nodes or a selector, not both")
             names = resolve_node_names(snapshot, nodes, selector)
-            plan = FailurePlan(out_of_service, by_zone=selects_zone(selector))
+            plan = FailurePlan(out_of_service, is_selected_by_zone=selects_zone(selector))
             selects_nodes = nodes or selector.strip()
             if each or not selects_nodes:
                 cases = CaseRunner(snapshot, setup, names, map_in_processes)
@@ -536,7 +536,7 @@ class Tools:
         # be about another namespace.
         if self._last_read is not None and self._last_read[0].only_namespace is not None:
             is_fresh = False
-        if self._last_read is None or (self._cluster.changed and not is_fresh):
+        if self._last_read is None or (self._cluster.may_have_changed and not is_fresh):
             # Drop the old snapshot first, so that its memory is free for the new one.
             self._last_read = None
             self._raw = []

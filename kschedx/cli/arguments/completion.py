@@ -71,7 +71,7 @@ def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
     # A short name can stand for two kinds: "pg" is Volcano's PodGroup and Zalando's postgresql.
     kinds = (
         kind,
-        *(other for other in OPERATOR_KINDS if word in other.short and other is not kind),
+        *(other for other in OPERATOR_KINDS if word in other.short_names and other is not kind),
     )
     names = [
         candidate
@@ -93,7 +93,8 @@ def _complete_operator_kinds(incomplete: str) -> list[str]:
     from kschedx.model.snapshot.kinds import OPERATOR_KINDS
 
     return _filter_completions(
-        (f"{kind.kind.lower()}/" for kind in OPERATOR_KINDS if kind.listed), incomplete
+        (f"{kind.kind.lower()}/" for kind in OPERATOR_KINDS if kind.is_read_from_cluster),
+        incomplete,
     )
 
 
@@ -213,7 +214,9 @@ def _read_object_names(
             read_names, access.connect(), BY_TYPE[kind], TIMEOUT_SECONDS, pending=pending
         )
         # The user may not be allowed to list all namespaces. Then try the current one.
-        return read() or read(namespace=options.get("namespace") or access.target.namespace)
+        return read() or read(
+            namespace=options.get("namespace") or access.resolved_context.namespace
+        )
 
     return with_timeout(names_in_files if options.get("filenames") else names_in_cluster)
 

@@ -68,7 +68,7 @@ def overrides_of(options: KubectlOptions) -> "Overrides":
         cluster=options.cluster or "",
         user_name=options.user or "",
         kuberc=options.kuberc or "",
-        server=ClusterEntry(
+        cluster_entry=ClusterEntry(
             server=options.server or "",
             certificate_authority=options.certificate_authority or "",
             insecure_skip_tls_verify=options.insecure_skip_tls_verify,

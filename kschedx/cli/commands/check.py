@@ -310,7 +310,7 @@ def check(
         settings,
         # A new baseline must have all findings, including those that the old one accepts.
         accepted=_read_baseline(settings.baseline) if write_baseline is None else [],
-        assumed_nodes=(nodes or _DEFAULT_NODE_COUNT) if no_cluster else 0,
+        invented_node_count=(nodes or _DEFAULT_NODE_COUNT) if no_cluster else 0,
         guesses_nodes=no_cluster and nodes is None,
         namespace=namespace,
         base=base or (),
@@ -427,7 +427,7 @@ def _with_repository_paths(report: "CheckReport") -> "CheckReport":
     from kschedx.input.files.sources import path_in_repository
 
     def with_repository_path(finding: "Finding") -> "Finding":
-        place = finding.points_at
+        place = finding.reported_position
         if place is None:
             return finding
         place = replace(place, file=path_in_repository(place.file))

@@ -77,10 +77,10 @@ class CheckRun(Record, dict=True):
     settings: CheckSettings
     accepted: Sequence[Finding]
     """The findings in the baseline file, which are not reported again."""
-    assumed_nodes: int
+    invented_node_count: int
     """The number of nodes with --no-cluster; 0 if a cluster is read."""
     guesses_nodes: bool
-    """Whether `assumed_nodes` is only the default, because the user gave no --nodes."""
+    """Whether `invented_node_count` is only the default, because the user gave no --nodes."""
     namespace: str | None
     base: Sequence[str]
     """The paths given with --base."""
@@ -99,7 +99,7 @@ class CheckRun(Record, dict=True):
     @property
     def snapshot(self) -> Snapshot | None:
         """The cluster that was read; None with --no-cluster."""
-        if self.assumed_nodes:
+        if self.invented_node_count:
             return None
         snapshot, _ = self._cluster
         return snapshot
@@ -107,7 +107,7 @@ class CheckRun(Record, dict=True):
     @property
     def source(self) -> str:
         """The context or the files that the cluster was read from; empty with --no-cluster."""
-        return "" if self.assumed_nodes else self._setup.source
+        return "" if self.invented_node_count else self._setup.source
 
     @property
     def _setup(self) -> Setup:
@@ -221,12 +221,12 @@ class CheckRun(Record, dict=True):
         if rendering.needs_repository:
             return True
         # Disabling the rule about unrendered charts also turns off the rendering.
-        if RULE_OF_TOPIC[RiskTopic.NOT_RENDERED].code in self.settings.disabled:
+        if RULE_OF_TOPIC[RiskTopic.NOT_RENDERED].code in self.settings.disabled_rules:
             return False
         for file in files:
             # A pre-commit hook names single files, and skips those that are not plain manifests.
-            # A file is `discovered` if it was found in a folder, and not named by the user.
-            may_be_skipped = self.skips_others and not file.discovered
+            # A file is `is_from_folder_or_archive` if it was found in a folder, and not named by the user.
+            may_be_skipped = self.skips_others and not file.is_from_folder_or_archive
             if file.name != STDIN_NAME and not may_be_skipped and needs_rendering(file):
                 return True
         # A marker file, such as Chart.yaml or kustomization.yaml, may also be in a hidden folder.
@@ -238,7 +238,9 @@ class CheckRun(Record, dict=True):
 
         Two folders that define the same object differently are taken for two environments.
         """
-        return manifests.has_conflicting_folders and bool(self.assumed_nodes) and not self.base
+        return (
+            manifests.has_conflicting_folders and bool(self.invented_node_count) and not self.base
+        )
 
     def _parse_manifests(self, files: Sequence[Document]) -> Manifests:
         return manifests_of(
@@ -271,8 +273,10 @@ class CheckRun(Record, dict=True):
         question = RepositoryQuestion(
             Repository(self.paths, files, options),
             self._namespace,
-            release_from_options(self.sources) if self.assumed_nodes else self._setup.server,
-            is_one_cluster=bool(self.base) or not self.assumed_nodes,
+            release_from_options(self.sources)
+            if self.invented_node_count
+            else self._setup.server_release,
+            is_one_cluster=bool(self.base) or not self.invented_node_count,
             change_template=given,
             destination=rendering.destination,
             skips_others=self.skips_others,
@@ -317,7 +321,7 @@ class CheckRun(Record, dict=True):
             from kschedx.answers.any_change.written_objects import writes_of_manifests
 
             find_writes = partial(writes_of_manifests, change=change, setup=setup)
-            snapshot = self._live.ask(
+            snapshot = self._live.add_server_answers(
                 self.asking, snapshot, find_writes, self.display._replace(quiet=True)
             )
         result = check_cluster(snapshot, change, setup, self.settings, self.accepted)
@@ -340,7 +344,7 @@ class CheckRun(Record, dict=True):
         """The namespace for objects that state none: that of -n or of the context, or "default"."""
         if self.namespace:
             return self.namespace
-        context_namespace = None if self.assumed_nodes else self._live.namespace
+        context_namespace = None if self.invented_node_count else self._live.namespace
         return context_namespace or "default"
 
     @cached_property
@@ -362,10 +366,10 @@ class CheckRun(Record, dict=True):
 
         `nodes` overrides the number of nodes in that assumed cluster.
         """
-        if not self.assumed_nodes:
+        if not self.invented_node_count:
             return self._cluster
         display = self.display._replace(quiet=True, verbose=False) if quiet else self.display
-        assumed = assumed_cluster(change, nodes or self.assumed_nodes)
+        assumed = assumed_cluster(change, nodes or self.invented_node_count)
         return read_cluster_and_setup(
             self.sources, display, self.autoscaler, namespace=self._namespace, assumed=assumed
         )
@@ -377,7 +381,7 @@ class CheckRun(Record, dict=True):
         """
         if not all(manifests.nothing_to_check for manifests in inputs):
             return
-        unrendered = [item for manifests in inputs for item in manifests.unrendered]
+        unrendered = [item for manifests in inputs for item in manifests.unrendered_folders]
         if unrendered:
             raise self._error_for_unrendered(unrendered)
         if not (self.allow_empty or any(map(_has_refused_gitops_object, inputs))):
@@ -388,8 +392,8 @@ class CheckRun(Record, dict=True):
     def _error_for_unrendered(self, unrendered: Sequence[Unrendered]) -> KschedxError:
         """Return the error for input that has only unrendered charts or kustomizations."""
         first, *others = unrendered
-        if first.why:  # Rendering was tried, and has failed.
-            problem = f"{first.tool} {first.folder} is not rendered: {first.why}"
+        if first.failure_reason:  # Rendering was tried, and has failed.
+            problem = f"{first.tool} {first.folder} is not rendered: {first.failure_reason}"
             if not first.render_command:
                 problem = f"{first.source}: {problem}"
             if others:
@@ -415,7 +419,9 @@ class CheckRun(Record, dict=True):
         hint = "--allow-empty accepts manifests without workloads"
 
         # The input may have custom resources that make pods in a way that kschedx does not know.
-        custom = [item for manifests in inputs for item in manifests.custom if item.makes_pods]
+        custom = [
+            item for manifests in inputs for item in manifests.custom_resources if item.makes_pods
+        ]
         if custom:
             notes = f" (not checked: {join_names(list(map(str, custom)))})"
 
@@ -429,7 +435,7 @@ class CheckRun(Record, dict=True):
                 break
 
         # Objects or files may have been skipped although they may create pods.
-        unread = [item for manifests in inputs for item in manifests.unread]
+        unread = [item for manifests in inputs for item in manifests.skipped_inputs]
         if unread:
             reasons = dict.fromkeys(item.why for item in unread[:_MAX_REASONS])
             notes = f" ({'; '.join(reasons)})"
@@ -437,7 +443,7 @@ class CheckRun(Record, dict=True):
 
         render_commands = (
             *(item.render_command for item in custom),
-            *(item.arguments for item in unread),
+            *(item.render_command for item in unread),
         )
         if render_command := next(filter(None, render_commands), None):
             hint = f"render it first: {pipe_into_check_command(render_command, self.options)}"
@@ -448,4 +454,4 @@ def _has_refused_gitops_object(manifests: Manifests) -> bool:
     """Return whether Argo CD or Flux refuses an object, which is an answer without any workload."""
     from kschedx.findings.gitops_objects import gitops_findings  # slow, and rarely needed
 
-    return any(finding.at_most is None for finding in gitops_findings(manifests))
+    return any(finding.lowered_severity is None for finding in gitops_findings(manifests))

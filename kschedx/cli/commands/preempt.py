@@ -97,11 +97,11 @@ def preempt(
         priority_class or "",
         with_fixes=fix is not None or not no_fixes,
         # A terminal gets the first lines of the answer while the search for fixes goes on.
-        on_settled=writer.on_settled(preempt_card, fix),
+        on_settled=writer.make_settled_callback(preempt_card, fix),
         priority=priority,
         all_fixes=all_fixes,
     )
-    with writer.progress("replaying"):
+    with writer.show_progress("replaying"):
         report = build_report(snapshot, question, setup)
         # The fix with this number may be one that only the longer search of --all-fixes finds.
         if fix is not None and not all_fixes and report.fixes and fix > len(report.fixes.items):

@@ -169,7 +169,7 @@ def simulate_drain(
             skip_wait_seconds=max(skip_wait_for_delete_timeout, 0),
         ),
         timing=timing,
-        fixes=not no_fixes,
+        with_fixes=not no_fixes,
         selector=parse_selector_text(selector) if selector and not each else None,
     )
     # simulate-failure takes `--each node`, so users may type that here too. Unless a node is really
@@ -184,8 +184,8 @@ def simulate_drain(
     from kschedx.output.reports.cards.what_if import what_if_card
 
     writer = report_output.make_writer(snapshot, sources, setup.source)
-    with writer.progress("simulating") as on_progress:
-        on_settled = writer.on_settled(what_if_card, fix)
+    with writer.show_progress("simulating") as on_progress:
+        on_settled = writer.make_settled_callback(what_if_card, fix)
         cases = CaseRunner(snapshot, setup, node_names, map_in_processes, on_progress, on_settled)
         report = cases.simulate_drains(plan)
     return report_output.write(report, sources, writer)
@@ -244,7 +244,7 @@ def run_drain(
 
     writer = output.make_writer(snapshot, sources, setup.source)
     # A terminal gets the first lines of the answer while the search for fixes goes on.
-    plan = replace(plan, on_settled=writer.on_settled(drain_card, output.fix))
-    with writer.progress("simulating") as on_progress:
+    plan = replace(plan, on_settled=writer.make_settled_callback(drain_card, output.fix))
+    with writer.show_progress("simulating") as on_progress:
         report = simulate(snapshot, nodes, setup, plan, on_progress)
     return output.write(report, sources, writer)

@@ -112,17 +112,17 @@ def simulate_failure(
     node_names = resolve_node_names(snapshot, nodes, selector)
     writer = report_output.make_writer(snapshot, sources, setup.source)
     # A terminal gets the first lines of the answer while the search for fixes goes on.
-    on_settled = writer.on_settled(what_if_card, fix)
+    on_settled = writer.make_settled_callback(what_if_card, fix)
     plan = failure.FailurePlan(
         out_of_service,
         timing,
-        fixes=not no_fixes,
-        by_zone=failure.selects_zone(selector or ""),
+        with_fixes=not no_fixes,
+        is_selected_by_zone=failure.selects_zone(selector or ""),
         on_settled=on_settled,
         all_fixes=report_output.shows_all_fixes,
     )
     report: WhatIfReport
-    with writer.progress("simulating") as on_progress:
+    with writer.show_progress("simulating") as on_progress:
         if simulates_each:
             cases = CaseRunner(
                 snapshot, setup, node_names, map_in_processes, on_progress, on_settled

@@ -284,15 +284,17 @@ def simulate_upgrade(
     options = UpgradeOptions(
         timing=timing,
         never_ready=never_ready,
-        order=order.value,
-        fixes=not no_fixes,
+        event_order=order.value,
+        with_fixes=not no_fixes,
         all_fixes=report_output.shows_all_fixes,
-        new_pods=not no_new_pods,
+        tests_arriving_pods=not no_new_pods,
         parallel_map=map_in_processes,
-        on_settled=writer.on_settled(rollout_card, fix) if is_single_rollout else ignore_unfinished,
+        on_settled=writer.make_settled_callback(rollout_card, fix)
+        if is_single_rollout
+        else ignore_unfinished,
     )
     if every:
-        with writer.progress("simulating") as on_progress:
+        with writer.show_progress("simulating") as on_progress:
             report: RolloutReport | RolloutList = simulate_all(
                 snapshot, setup, options, namespace, on_progress
             )
@@ -303,15 +305,15 @@ def simulate_upgrade(
         )
         from kschedx.base.record import replace  # it loads msgspec, which --help does not need
 
-        change = replace(change, to=manifests)
+        change = replace(change, manifest_change=manifests)
         # This contacts the API server only with --dry-run=server or --read-keys.
-        snapshot = live.ask(
+        snapshot = live.add_server_answers(
             asking,
             snapshot,
             lambda s: writes_of_change(s, setup, (target, namespace), change),
             display,
         )
-        with writer.progress("simulating"):
+        with writer.show_progress("simulating"):
             report = simulate_change(snapshot, setup, (target, namespace), change, options)
     return report_output.write(report, sources, writer)
 
@@ -363,7 +365,7 @@ def _find_maximum(
     from kschedx.answers.rollouts.upgrade import UpgradeOptions
 
     writer = output.make_writer(snapshot, sources, setup.source)
-    with writer.progress("searching") as on_progress:
+    with writer.show_progress("searching") as on_progress:
         question = maximum.question(snapshot, target, namespace, on_progress)
         report = find_maximum(snapshot, question, setup, UpgradeOptions(timing=timing))
     return output.write(report, sources, writer)
@@ -408,7 +410,7 @@ def _upgrade_nodes(
     node_names = tuple(dict.fromkeys(matches))
     cloud = upgrade.like.value if upgrade.like is not None else ""
     settings = UpgradeSettings(cloud, surge, upgrade.max_unavailable, allocatable_changes)
-    plan = upgrade_plan(snapshot, node_names, settings, DrainPlan(timing=timing, fixes=fixes))
+    plan = upgrade_plan(snapshot, node_names, settings, DrainPlan(timing=timing, with_fixes=fixes))
     return run_drain(snapshot, node_names, setup, plan, sources, output=output)
 
 

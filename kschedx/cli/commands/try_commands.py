@@ -133,13 +133,17 @@ def try_commands(
 
     snapshot = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
     # This contacts the API server only with --dry-run=server or --read-keys.
-    snapshot = live.ask(asking, snapshot, lambda s: writes_of_script(s, script, setup), display)
+    snapshot = live.add_server_answers(
+        asking, snapshot, lambda s: writes_of_script(s, script, setup), display
+    )
     writer = report_output.make_writer(snapshot, sources, setup.source)
-    with writer.progress("simulating"):
+    with writer.show_progress("simulating"):
         options = UpgradeOptions(
-            timing=timing, fixes=not no_fixes, all_fixes=report_output.shows_all_fixes
+            timing=timing, with_fixes=not no_fixes, all_fixes=report_output.shows_all_fixes
         )
-        report = try_script(snapshot, script, setup, options, writer.on_settled(what_if_card, fix))
+        report = try_script(
+            snapshot, script, setup, options, writer.make_settled_callback(what_if_card, fix)
+        )
     return report_output.write(report, sources, writer, report.error)
 
 
@@ -176,7 +180,9 @@ def _read_script(
             if document.skip_reason:  # the reason why the file was not read, such as encryption
                 raise KschedxError("unreadable-file", f"{document.name}: {document.skip_reason}")
             # Without -R, kubectl reads the files of a folder, but not those of its subfolders.
-            is_top_level = not document.discovered or Path(document.name).parent == Path(path)
+            is_top_level = not document.is_from_folder_or_archive or Path(
+                document.name
+            ).parent == Path(path)
             if recursive or is_top_level:
                 yield ManifestFile(document.name, _decode_utf_8(document.content, document.name))
 

@@ -113,7 +113,7 @@ class _Watcher:
         from kschedx.cli.processes import map_in_processes
         from kschedx.output.reports.watch import WatchReport
 
-        if self._report is None or self._cluster.changed:
+        if self._report is None or self._cluster.may_have_changed:
             now = datetime.now(UTC)  # noqa: TID251 - this layer may ask the clock
             snapshot, setup = self._cluster.read(events=EventsToRead.ASKED)
             with progress_bar(sys.stderr, "explaining", quiet=quiet):

@@ -149,11 +149,11 @@ def why(
         with_fixes=fix is not None or not (no_fixes or no_hints),
         all_fixes=all_fixes,
         for_short_screen=output is PageFormat.TEXT and not (details or all_fixes or fix),
-        spread=map_in_processes,
+        parallel_map=map_in_processes,
         # A terminal gets the first lines of the answer while the search for fixes goes on.
-        on_settled=writer.on_settled(preview_card, fix),
+        on_settled=writer.make_settled_callback(preview_card, fix),
     )
-    with writer.progress("explaining") as on_progress:
+    with writer.show_progress("explaining") as on_progress:
 
         def ask(question: WhyQuestion) -> "PodGroupReport | QueueReport | WhyReport":
             # Volcano's PodGroups and queues have reports of their own. The code for them is loaded

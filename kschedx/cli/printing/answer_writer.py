@@ -54,7 +54,7 @@ class AnswerWriter:
         """The beginning of the answer that is already on the screen."""
 
     @contextmanager
-    def progress(self, doing: str) -> Iterator[OnProgress]:
+    def show_progress(self, doing: str) -> Iterator[OnProgress]:
         """Show a progress bar in the `with` block. `doing` is its label, such as "explaining"."""
         with self._bar:
             self._start_bar(doing)
@@ -65,10 +65,12 @@ class AnswerWriter:
         bar = progress_bar(sys.stderr, doing, quiet=self._display.quiet)
         self._on_progress = self._bar.enter_context(bar)
 
-    def on_settled(self, as_card: Callable[[Report], Card], fix: int | None) -> OnSettled[Report]:
+    def make_settled_callback(
+        self, as_card: Callable[[Report], Card], fix: int | None
+    ) -> OnSettled[Report]:
         """Return the callback that prints the settled part of an unfinished report.
 
-        Use it only within `progress`. `fix` is the value of --fix. The callback does nothing with
+        Use it only within `show_progress`. `fix` is the value of --fix. The callback does nothing with
         that option, for other formats than text, or if stdout is not a terminal.
         """
         from kschedx.output.render.text.card import render_beginning

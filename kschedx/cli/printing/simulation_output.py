@@ -65,7 +65,7 @@ def parse_strictness(fail_on: Sequence[str] | None, accept: Sequence[str] | None
     from kschedx.findings.fail_on import Strictness
 
     accepted = (Acceptance.parse(value, "--accept") for value in accept or ())
-    return Strictness.of(fail_on or ()).accepting(accepted)
+    return Strictness.of(fail_on or ()).with_accepted(accepted)
 
 
 def write_exit_code_remarks(lines: Iterable[str]) -> None:

@@ -75,8 +75,8 @@ def with_server_answers(
 
     `find_writes` returns the writes that the change would make to a given snapshot.
     """
-    # An empty `dry_runs` makes each write prepare a question, without having an answer yet.
-    snapshot = replace(snapshot, dry_runs={} if options.is_server_dry_run else None)
+    # An empty `dry_run_answers` makes each write prepare a question, without having an answer yet.
+    snapshot = replace(snapshot, dry_run_answers={} if options.is_server_dry_run else None)
     writes = find_writes(snapshot)
     cluster = access.connect()
     try:
@@ -104,17 +104,17 @@ def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConn
                 immutable.add(name)
         elif not result:
             keys_by_name[name] = None  # The object does not exist.
-    return replace(snapshot, read_keys=keys_by_name, immutable_objects=frozenset(immutable))
+    return replace(snapshot, config_data_keys=keys_by_name, immutable_objects=frozenset(immutable))
 
 
 def _with_dry_runs(
     snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConnection, on_progress: OnProgress
 ) -> Snapshot:
     """Return the snapshot with the results of dry runs for the writes and for their new pods."""
-    write_questions = [question for write in writes if (question := write.dry_run.question)]
+    write_questions = [question for write in writes if (question := write.dry_run.unsent_question)]
     # A workload can get new pods without a new template, as when it is scaled up.
     pod_questions = {
-        write.name.parts: question_for_next_pod(write, snapshot)
+        write.name.as_tuple: question_for_next_pod(write, snapshot)
         for write in writes_needing_pod_dry_run(writes)
     }
     questions = {question.key: question for question in (*write_questions, *pod_questions.values())}
@@ -124,7 +124,7 @@ def _with_dry_runs(
         name: result_for_next_pod(question, answers[question.key], written_names)
         for name, question in pod_questions.items()
     }
-    return replace(snapshot, dry_runs=answers, next_pods=next_pods)
+    return replace(snapshot, dry_run_answers=answers, next_pod_dry_runs=next_pods)
 
 
 def _send_dry_runs(

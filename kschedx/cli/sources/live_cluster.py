@@ -69,7 +69,7 @@ class LiveCluster:
         """The namespace of the kubeconfig's context, or None if the input is files."""
         if not self._sources.filenames:
             with suppress(KschedxError):  # `read` will report the error.
-                return self.access.target.namespace
+                return self.access.resolved_context.namespace
         return None
 
     def read(
@@ -115,7 +115,7 @@ class LiveCluster:
                 )
         finally:
             cluster.close()
-        names = cloud_names(self.access.target)
+        names = cloud_names(self.access.resolved_context)
         return replace(snapshot, context_namespace=self.namespace, cloud_names=names)
 
     def metrics_reader(self, snapshot: "Snapshot") -> "MetricsReader | None":
@@ -124,14 +124,14 @@ class LiveCluster:
         Return None unless `snapshot` came from the live cluster, and that cluster has a metrics
         API.
         """
-        # `as_stored` marks a live cluster, and `not_asked` has the kinds that were not read so far.
-        if not (snapshot.as_stored and "PodMetrics" in snapshot.not_asked):
+        # `is_from_api_server` marks a live cluster, and `unrequested_kinds` has the kinds that were not read so far.
+        if not (snapshot.is_from_api_server and "PodMetrics" in snapshot.unrequested_kinds):
             return None
         from kschedx.input.live.metrics import read_metrics
 
         return partial(read_metrics, self.access.connect)
 
-    def ask(
+    def add_server_answers(
         self,
         options: ServerQueryOptions,
         snapshot: "Snapshot",
@@ -182,9 +182,9 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
         return replace(
             step,
             command=step.command.with_cluster_options(options),
-            joint_command=step.joint_command.with_cluster_options(options),
+            combined_command=step.combined_command.with_cluster_options(options),
             prerequisite=step.prerequisite.with_cluster_options(options),
-            confirm=step.confirm.with_cluster_options(options),
+            confirm_command=step.confirm_command.with_cluster_options(options),
         )
 
     def add_to_row(row: Row) -> Row:

@@ -177,7 +177,11 @@ def read_cluster_and_setup(
             what_if, filter(None, removed_pods), scheduler_choice
         )
         snapshot = _with_what_if_nodes(snapshot, setup, node_requests)
-        source = "" if assumed is not None else _source_name(sources, live, snapshot, setup.server)
+        source = (
+            ""
+            if assumed is not None
+            else _source_name(sources, live, snapshot, setup.server_release)
+        )
         setup = replace(setup, known_cluster=head_start.view_of(snapshot), source=source)
     setup = replace(setup, read_metrics=live.metrics_reader(base))
     if autoscaler is not None:
@@ -276,7 +280,7 @@ def _source_name(
 
     paths = sources.filenames or ()
     files = ["standard input" if path == "-" else Path(path).name or path for path in paths]
-    name = printable(join_names(files) or live.access.target.shown)
+    name = printable(join_names(files) or live.access.resolved_context.display_name)
     if server.unsupported_version:
         name += f" (untested Kubernetes {server.unsupported_version}, replayed as {server.version})"
     additions = ["your changes"] if sources.with_files or sources.without else []
@@ -304,13 +308,13 @@ def _apply_defaults_and_set_up(
 
     snapshot = release_devices(removed, snapshot)
     snapshot = apply_server_defaults(snapshot, release_of(request, snapshot.version))
-    snapshot = create_device_claims(snapshot.never_created(Pod).values(), snapshot)
+    snapshot = create_device_claims(snapshot.unstored_objects(Pod).values(), snapshot)
     config_maps = snapshot.all(ConfigMap).values()
     volcano_settings = next((item for item in config_maps if item.name == VOLCANO_CONFIG_MAP), None)
     request = replace(
         request,
         volcano_settings=volcano_settings,
-        other_names=tuple(kube_based_scheduler_names(snapshot)),
+        other_kube_schedulers=tuple(kube_based_scheduler_names(snapshot)),
     )
     return snapshot, set_up(request, snapshot.version)
 
@@ -447,7 +451,7 @@ def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
     from kschedx.model.api.node import Node
 
     _require_kinds(snapshot, RequiredInput.REPLAY)
-    if not snapshot.all(Node) and not snapshot.read(Node):
+    if not snapshot.all(Node) and not snapshot.was_read(Node):
         raise KschedxError(
             "no-nodes",
             f"no nodes in {', '.join(sources.filenames or ())}",
@@ -462,8 +466,8 @@ def _require_whole_objects(snapshot: "Snapshot") -> None:
     Only `kschedx why` can use such input, because it can explain the message that the scheduler
     has recorded on a pod.
     """
-    if snapshot.unknown:
-        kind, key = next(iter(snapshot.unknown))
+    if snapshot.unknown_fields:
+        kind, key = next(iter(snapshot.unknown_fields))
         raise KschedxError(
             "fields-not-read",
             f"{snapshot.sources[kind, key]}: not checked: this text lacks fields of "
@@ -476,7 +480,7 @@ def _require_whole_objects(snapshot: "Snapshot") -> None:
 def _require_kinds(snapshot: "Snapshot", need: RequiredInput) -> None:
     """Raise KschedxError if the user lacked permission to list a kind that the command needs."""
     for kind in _required_kinds(need):
-        if kind.kind_name in snapshot.unread:
+        if kind.kind_name in snapshot.unreadable_kinds:
             raise KschedxError(
                 # A snapshot from files has no context namespace.
                 "essential-unread" if snapshot.context_namespace is None else "forbidden",
@@ -539,8 +543,10 @@ def _print_details(snapshot: "Snapshot", setup: "Setup") -> None:
     objects = ", ".join(f"{count} {kind}" for kind, count in sorted(counts.items()))
     version = snapshot.version or "unknown"
     print(f"read: {objects}; Kubernetes version {printable(version)}", file=sys.stderr)  # noqa: T201
-    if snapshot.unread:
-        print(f"not read: {printable(', '.join(sorted(snapshot.unread)))}", file=sys.stderr)  # noqa: T201
+    if snapshot.unreadable_kinds:
+        print(
+            f"not read: {printable(', '.join(sorted(snapshot.unreadable_kinds)))}", file=sys.stderr
+        )
     print(f"replayed: {setup.scheduler.name}", file=sys.stderr)  # noqa: T201
 
 

@@ -63,7 +63,7 @@ class Rereader:
         `find_writes` returns the objects that the simulated change would write. Without those
         options, the snapshot is returned unchanged.
         """
-        return self._cluster.ask(
+        return self._cluster.add_server_answers(
             self._asking, snapshot, find_writes, self._display._replace(quiet=True)
         )
 
@@ -78,10 +78,10 @@ class Rereader:
 
         Raises KschedxError if no cluster is configured.
         """
-        return self._cluster.access.target.shown if self.is_live else ""
+        return self._cluster.access.resolved_context.display_name if self.is_live else ""
 
     @property
-    def changed(self) -> bool:
+    def may_have_changed(self) -> bool:
         """Whether the input may have changed since the last read. Always true for a cluster."""
         return self.is_live or self._states_at_last_read != self._file_states()
 

@@ -112,7 +112,9 @@ def report_with_events(
     pod = target_pools.pod
     cluster = target_pools.cluster
     events = autoscaler_events(pod, cluster)
-    second_forecast = forecast.other if forecast else None  # of the cluster's second autoscaler
+    second_forecast = (
+        forecast.other_autoscaler_answer if forecast else None
+    )  # of the cluster's second autoscaler
     if second_forecast and second_forecast.autoscaler == CLUSTER_AUTOSCALER:
         events = [
             event
@@ -121,20 +123,20 @@ def report_with_events(
         ]
 
     # If a fix or a what-if has changed the pod or the cluster, the events no longer apply.
-    original_pod = (cluster.snapshot.as_read or cluster.snapshot).get(Pod, pod.key)
+    original_pod = (cluster.snapshot.before_changes or cluster.snapshot).get(Pod, pod.key)
     is_pod_changed = original_pod is not None and original_pod.spec != pod.spec
     if not events or cluster.snapshot.has_what_if_changes or is_pod_changed:
         if forecast is None:
             return None
         report = _doubt_if_late(forecast, cluster, waited or 0)
-        return replace(report, failure=_message_to_quote(report, (), cluster))
+        return replace(report, failure_event=_message_to_quote(report, (), cluster))
 
     report = _weigh_forecast_and_events(forecast, events, target_pools, waited or 0)
     events_read: tuple[Origin | None, ...] = ()
     if forecast and report.autoscaler == KARPENTER:
         events_read = tuple(event.source for event in events if autoscaler_of(event) == KARPENTER)
     return replace(
-        report, failure=_message_to_quote(report, events, cluster), events_read=events_read
+        report, failure_event=_message_to_quote(report, events, cluster), covered_events=events_read
     )
 
 
@@ -159,7 +161,7 @@ def _message_to_quote(
     """
     if report.event is not None:
         return report.event.event_to_quote
-    if not report.retries or report.autoscaler != CLUSTER_AUTOSCALER:
+    if not report.will_retry or report.autoscaler != CLUSTER_AUTOSCALER:
         return None
     group_names = {group.name for group in report.forecast.suitable_groups}
     quota_errors = {error.text: error for error in _exceeded_quotas(report.forecast, cluster)}
@@ -204,7 +206,7 @@ def _weigh_forecast_and_events(
     latest = choose_event(events, forecast, cluster)
     author = autoscaler_of(latest)
     event = _summarize_event(latest, forecast, cluster)
-    is_node_starting = forecast and forecast.node and forecast.node.starting
+    is_node_starting = forecast and forecast.expected_node and forecast.expected_node.starting_count
     if event.adds and not is_node_starting:
         announcements = [other for other in events if other.reason == event.reason]
         event = _as_failure_if_repeated(event, announcements, cluster)
@@ -219,7 +221,7 @@ def _weigh_forecast_and_events(
         event = replace(
             event,
             message=f"{event.message}, but not of which node group",
-            summary=f"{event.summary}, and its event does not say which pool it means",
+            short_message=f"{event.short_message}, and its event does not say which pool it means",
             obstacle=None,
             may_be_limit=event.obstacle is Obstacle.LIMIT,
         )
@@ -230,14 +232,16 @@ def _weigh_forecast_and_events(
         # That one autoscaler declines does not matter if the other one may add a node.
         if forecast is not None and forecast.adds_node is not False and not event.adds:
             return _doubt_if_late(forecast, cluster, waited)
-        return ScaleUpReport(ScaleUp(author, retries=retries), event)
+        return ScaleUpReport(ScaleUp(author, will_retry=retries), event)
     if _forecast_says_more(forecast, event, latest):
         # The clock still counts for a starting node: Karpenter keeps nominating a NodeClaim that
         # never joins.
         return replace(
             _doubt_if_late(forecast, cluster, waited=0), remarks=(f"{author} {event.message}",)
         )
-    return ScaleUpReport(replace(forecast, node=None, trouble=None, retries=retries), event)
+    return ScaleUpReport(
+        replace(forecast, expected_node=None, new_node_problem=None, will_retry=retries), event
+    )
 
 
 def choose_event(
@@ -250,7 +254,7 @@ def choose_event(
     announcements = (event for event in newest_by_author.values() if event.reason in ADDING_REASONS)
     chosen = next(announcements, events[0])
     # If the event only says that a group is in backoff or not ready, a failure says why.
-    if chosen.phrase(Meaning.BACKOFF, Meaning.GROUP_NOT_READY):
+    if chosen.find_phrase(Meaning.BACKOFF, Meaning.GROUP_NOT_READY):
         chosen = next((event for event in events if event.reason in FAILURE_REASONS), chosen)
     # An announced scale-up may have failed since.
     chosen = next(later_node_group_failures(chosen, cluster.snapshot), chosen)
@@ -263,17 +267,19 @@ def _forecast_says_more(forecast: ScaleUp, event: ScaleUpEvent, original: Report
     `event` is the summary of the event `original`.
     """
     if event.adds:
-        return bool(forecast.adds_node or forecast.trouble or forecast.retries)
+        return bool(forecast.adds_node or forecast.new_node_problem or forecast.will_retry)
     # Karpenter checks a NodePool's limits before it checks whether the pool suits the pod. So its
     # event may name a limit although no NodePool would take the pod anyway.
     is_karpenter_limit = forecast.autoscaler == KARPENTER and event.obstacle is Obstacle.LIMIT
     no_pool_suits = forecast.adds_node is False and forecast.obstacle is None
-    if is_karpenter_limit and forecast.answers and no_pool_suits:
+    if is_karpenter_limit and forecast.group_answers and no_pool_suits:
         return True
-    forecast_refuses = forecast.adds_node is False or bool(forecast.trouble)
+    forecast_refuses = forecast.adds_node is False or bool(forecast.new_node_problem)
     # A repeated announcement does not say what goes wrong. Nor does an event that only says that a
     # group is in backoff, whereas the forecast has the reason from the autoscaler's status.
-    is_vague = event.is_repeated or bool(forecast.retries and original.phrase(Meaning.BACKOFF))
+    is_vague = event.is_repeated or bool(
+        forecast.will_retry and original.find_phrase(Meaning.BACKOFF)
+    )
     return forecast_refuses and (event.obstacle in (None, forecast.obstacle) or is_vague)
 
 
@@ -285,13 +291,13 @@ def _refused_launch(
     Karpenter then knows that the pod's instance types are sold out, which no object shows. The
     refusal is an event on the NodePool. Return None if there is no such event.
     """
-    if forecast is None or forecast.node is None or latest.reason != "FailedScheduling":
+    if forecast is None or forecast.expected_node is None or latest.reason != "FailedScheduling":
         return None
-    pool = cluster.snapshot.get(NodePool, forecast.node.source)
+    pool = cluster.snapshot.get(NodePool, forecast.expected_node.source_name)
     if pool is None:
         return None
     for refusal in events_of(cluster.snapshot, pool, NO_CAPACITY):
-        if (refusal.age(cluster.calendar) or 0) <= GIVE_UP_SECONDS:
+        if (refusal.age_seconds(cluster.calendar) or 0) <= GIVE_UP_SECONDS:
             return refusal
     return None
 
@@ -304,7 +310,7 @@ def _as_failure_if_repeated(
     `announcements` are all events of this kind on the pod, the newest first. Return `event`
     unchanged if the node may still come.
     """
-    times = sum(announcement.times for announcement in announcements)
+    times = sum(announcement.occurrence_count for announcement in announcements)
     age = max(
         age_of(announcement.first_seen_at, cluster.calendar) or 0 for announcement in announcements
     )
@@ -344,9 +350,9 @@ def _may_mean_other_pools(
         # The autoscaler's status was read, and shows which group has which obstacle.
         is_refused_without_obstacle = not forecast.adds_node and forecast.obstacle is None
         if event.obstacle is Obstacle.LIMIT:
-            other_group_has_it = Obstacle.LIMIT in forecast.other_obstacles
+            other_group_has_it = Obstacle.LIMIT in forecast.unsuitable_group_obstacles
         else:
-            other_group_has_it = bool(forecast.other_obstacles - {Obstacle.LIMIT})
+            other_group_has_it = bool(forecast.unsuitable_group_obstacles - {Obstacle.LIMIT})
         return is_refused_without_obstacle and other_group_has_it
 
     lists_only_maxima = event.obstacle is Obstacle.LIMIT and not event.unsuitable_groups
@@ -355,7 +361,7 @@ def _may_mean_other_pools(
     # Without the status, count the pools. If more are closed to the pod than the event calls
     # unsuitable, one of the closed pools may be the one with the obstacle.
     pools = [pool for pool in target_pools.all_pools.items if pool.is_labelled]
-    closed_count = sum(target_pools.open_nodes.isdisjoint(pool.nodes) for pool in pools)
+    closed_count = sum(target_pools.allowed_nodes.isdisjoint(pool.nodes) for pool in pools)
     has_open_pool = closed_count < len(pools)
     return has_open_pool and closed_count > event.unsuitable_groups
 
@@ -377,35 +383,37 @@ def _doubt_if_late(forecast: ScaleUp, cluster: ClusterView, waited: int) -> Scal
 
     `waited` is the number of seconds for which the pod has waited.
     """
-    node = forecast.node
+    node = forecast.expected_node
     snapshot = cluster.snapshot
     if node is None or not forecast.adds_node:
         return ScaleUpReport(forecast)
 
     # A starting node without a `source` object is Cluster Autoscaler's, which itself gives up on a
     # late node. Doubt it only if it counts instances that have not registered, and so have no name.
-    if node.starting and not node.source:
+    if node.starting_count and not node.source_name:
         is_unregistered = (not name for name, _ in missing_machines(cluster, starting=True))
         if waited <= _JOIN_SECONDS or not any(is_unregistered):
             return ScaleUpReport(forecast)
         trouble = Why.NONE_HAS_JOINED.of(age=waited)
-        return ScaleUpReport(replace(forecast, trouble=trouble), overdue=True)
+        return ScaleUpReport(replace(forecast, new_node_problem=trouble), is_overdue=True)
 
     waited -= node.delay_seconds
     # A starting node is as late as its NodeClaim or Node is old. A node that is yet to be ordered
     # cannot have been due before its NodePool existed.
-    kinds = (NodeClaim, Node) if node.starting else (NodePool,)
-    source = next(filter(None, (snapshot.get(kind, node.source) for kind in kinds)), None)
+    kinds = (NodeClaim, Node) if node.starting_count else (NodePool,)
+    source = next(filter(None, (snapshot.get(kind, node.source_name) for kind in kinds)), None)
     created = (
         cluster.calendar.seconds_from_start(source.metadata.creation_timestamp) if source else None
     )
     if created is not None:
         source_age = -created
-        waited = source_age if node.starting else min(waited, source_age)
-    if waited <= (GIVE_UP_SECONDS if node.starting else RETRY_SECONDS):
+        waited = source_age if node.starting_count else min(waited, source_age)
+    if waited <= (GIVE_UP_SECONDS if node.starting_count else RETRY_SECONDS):
         return ScaleUpReport(forecast)
-    trouble = (Why.NODE_IS_LATE if node.starting else Why.NONE_HAS_JOINED).of(age=waited)
-    return ScaleUpReport(replace(forecast, trouble=trouble), overdue=not node.starting)
+    trouble = (Why.NODE_IS_LATE if node.starting_count else Why.NONE_HAS_JOINED).of(age=waited)
+    return ScaleUpReport(
+        replace(forecast, new_node_problem=trouble), is_overdue=not node.starting_count
+    )
 
 
 def autoscaler_of(event: ReportedMessage) -> str:
@@ -425,11 +433,11 @@ def _summarize_event(
         return _summarize_announcement(event, cluster)
 
     # Each kind of mismatch stands for at least one group, even if the text has lost the numbers.
-    mismatch_kinds = sum(event.phrase(meaning) is not None for meaning in MISMATCHES)
+    mismatch_kinds = sum(event.find_phrase(meaning) is not None for meaning in MISMATCHES)
     unsuitable_count = max(mismatch_kinds, unsuitable_groups(event.text))
     if event.reason in _DECLINING_REASONS:
         event = _without_other_pools(event, forecast)
-    obstacle_phrases = [phrase for meaning in _OBSTACLES if (phrase := event.phrase(meaning))]
+    obstacle_phrases = [phrase for meaning in _OBSTACLES if (phrase := event.find_phrase(meaning))]
     main_meaning = obstacle_phrases[0].meaning if obstacle_phrases else None
     obstacle = _OBSTACLES[main_meaning] if main_meaning is not None else None
     if event.reason in FAILURE_REASONS:
@@ -440,7 +448,7 @@ def _summarize_event(
     else:
         summary = "has declined to add a node"
     # Each node group has its own reason. An obstacle matters more than the unsuitable groups.
-    settings = [setting for meaning, setting in MISMATCHES.items() if event.phrase(meaning)]
+    settings = [setting for meaning, setting in MISMATCHES.items() if event.find_phrase(meaning)]
     mismatch = "" if obstacle else join_names(settings)
 
     message = summary
@@ -456,8 +464,8 @@ def _summarize_event(
         event_to_quote = None
     elif event.is_verbatim and (quote := event.quote.replace('"', "'").partition(";")[0]):
         message += f': "{quote}"'
-    elif event.phrases:
-        message += f': its event says "{event.phrases[0].text}"'
+    elif event.known_phrases:
+        message += f': its event says "{event.known_phrases[0].text}"'
     else:
         message += f" (event {event.reason})"
 
@@ -466,12 +474,12 @@ def _summarize_event(
         event.reason,
         message,
         adds=False,
-        summary=summary,
+        short_message=summary,
         event_to_quote=event_to_quote,
         obstacle=obstacle,
-        mismatch=mismatch,
-        names_selector=event.phrase(Meaning.SELECTOR_MISMATCH) is not None,
-        taint=_name_taints(event) if only_taints else "",
+        unmet_requirements_text=mismatch,
+        reports_selector_mismatch=event.find_phrase(Meaning.SELECTOR_MISMATCH) is not None,
+        taint_text=_name_taints(event) if only_taints else "",
         taint_key=_first_taint_key(event),
         unsuitable_groups=unsuitable_count,
         is_cluster_limit=main_meaning is Meaning.CLUSTER_LIMIT,
@@ -529,7 +537,7 @@ def _without_unsuitable_groups(event: ReportedMessage) -> ReportedMessage:
 
 def _without_other_node_pools(event: ReportedMessage, forecast: ScaleUp) -> ReportedMessage:
     """Return Karpenter's event without the reasons of the NodePools that the pod is not for."""
-    if not forecast.own_pools or not forecast.has_other_pools:
+    if not forecast.target_pools or not forecast.has_other_pools:
         return event
     parts = event.text.split("; ")
     kept_parts = [part for part in parts if _may_be_about_own_pool(part, forecast)]
@@ -538,7 +546,7 @@ def _without_other_node_pools(event: ReportedMessage, forecast: ScaleUp) -> Repo
 
 def _may_be_about_own_pool(part: str, forecast: ScaleUp) -> bool:
     """Return whether a reason in Karpenter's event may be about the pod's own NodePool."""
-    own_pools = forecast.own_pools
+    own_pools = forecast.target_pools
     meanings = _meanings(part)
     if named_pool := _NODE_POOL.search(part):
         return any(pool.name == named_pool[1] for pool in own_pools)
@@ -547,14 +555,14 @@ def _may_be_about_own_pool(part: str, forecast: ScaleUp) -> bool:
     if Meaning.TAINT_MISMATCH in meanings:
         # A saved snapshot does not keep the taint, which ends in ":NoSchedule" or ":NoExecute".
         is_taint_missing = ":No" not in part
-        keys = [key for pool in own_pools for key in pool.untolerated]
+        keys = [key for pool in own_pools for key in pool.untolerated_taint_keys]
         return any(key in part or is_taint_missing for key in keys)
     if Meaning.SELECTOR_MISMATCH in meanings:
         # A NodePool that the pod selects can still differ in zone, size or capacity type.
         label = _LABEL.search(part)
         return bool(label and label[1] in ADJUSTABLE_LABELS) or not own_pools[0].is_selected
     is_limit_of_other_pool = (
-        Meaning.MAX_SIZE in meanings and Obstacle.LIMIT in forecast.other_obstacles
+        Meaning.MAX_SIZE in meanings and Obstacle.LIMIT in forecast.unsuitable_group_obstacles
     )
     return not is_limit_of_other_pool
 
@@ -567,4 +575,4 @@ def _meanings(part: str) -> set[Meaning]:
 def _with_parts(event: ReportedMessage, parts: list[str], separator: str) -> ReportedMessage:
     """Return the event with a message that consists of only these parts."""
     text = separator.join(parts)
-    return replace(event, text=text, phrases=phrases_in(text))
+    return replace(event, text=text, known_phrases=phrases_in(text))

@@ -21,7 +21,7 @@ def describe_reason(reason: Reason | None) -> str:
     """Return the reason as a clause, such as "it is being deleted"; empty for None."""
     if reason is None:
         return ""
-    wording = _WORDS[reason.why]
+    wording = _WORDS[reason.kind]
     values = {name: _prepare_value(value) for name, value in reason.values.items()}
     return wording.format(**values) if isinstance(wording, str) else wording(**values)
 

@@ -3,7 +3,7 @@
 In "the nodes have too little free cpu, and pool general is at its maximum size", the second clause
 comes from here. It rests on the autoscaler's own event if the report has one, and otherwise on
 kschedx's *forecast*, in which `likeliest_group` is the pool that comes closest to adding a node. An
-*obstacle* is a limit or a failure that stops a pool that would suit the pod. `own_pools` are the
+*obstacle* is a limit or a failure that stops a pool that would suit the pod. `target_pools` are the
 NodePools that the pod is meant for. `adds` is True, False, or None if the outcome is uncertain.
 """
 
@@ -40,7 +40,7 @@ def limit_clause(evidence: Evidence) -> str:
     shortage = evidence.shortage
     if scale_up is None or shortage is None or scale_up.obstacle is not Obstacle.LIMIT:
         return ""
-    if scale_up.event and shortage.too_small:
+    if scale_up.event and shortage.are_nodes_too_small:
         # The nodes are too small for the pod, and the event does not show that the group at its
         # limit has larger ones.
         return ""
@@ -59,13 +59,17 @@ def is_outside_node_pools(evidence: Evidence) -> bool:
         return False
     forecast = scale_up.forecast
     # A real event, or a `reason` why Karpenter ignores the pod altogether, is the better answer.
-    if scale_up.event or forecast.reason or any(pool.is_selected for pool in forecast.own_pools):
+    if (
+        scale_up.event
+        or forecast.pod_ignored_reason
+        or any(pool.is_selected for pool in forecast.target_pools)
+    ):
         return False
     # The usable nodes are those that no permanent cause, such as a label, rules out.
     usable = [
         name
         for group in evidence.remaining_groups
-        if not group.stage.permanent
+        if not group.stage.is_permanent
         for name in group.nodes
     ]
     return bool(usable) and all(NODE_POOL not in nodes[name].labels for name in usable)
@@ -77,7 +81,7 @@ def obstacle_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
     nearest = None if scale_up.event else scale_up.forecast.likeliest_group
     match scale_up.obstacle, nearest and nearest.reason:
         case Obstacle.LIMIT, Reason(
-            why=Why.LIMIT | Why.LIMIT_FOR_POD, values={"resource": resource}
+            kind=Why.LIMIT | Why.LIMIT_FOR_POD, values={"resource": resource}
         ):
             return f"{autoscaler} is at its {resource} limit"
         case Obstacle.LIMIT, _ if is_at_maximum_size(scale_up):
@@ -85,17 +89,17 @@ def obstacle_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
         case Obstacle.LIMIT, _:
             return f"{autoscaler} is at its limit"
         case Obstacle.QUOTA, _:
-            name = quota_name(scale_up.failure)
+            name = quota_name(scale_up.failure_event)
             quota = f"the cloud's quota {name}" if name else "a quota of the cloud"
             return f"{quota} allows no new node"
-        case Obstacle.NO_MACHINE, Reason(why=Why.SOLD_OUT, values={"kinds": (kind,)}):
+        case Obstacle.NO_MACHINE, Reason(kind=Why.SOLD_OUT, values={"kinds": (kind,)}):
             return f"the cloud has no {kind} capacity for a new node"
         case Obstacle.NO_MACHINE, _:
             return "the cloud has no capacity for a new node"
         case Obstacle.NOT_READY, _:
             return f"{autoscaler} adds none to a pool that is not ready"
         # ONCE_READY and SKIPPED_BUT_SUITS wrap the reason of a pool that would take the pod.
-        case _, Reason(why=Why.ONCE_READY) if nearest:
+        case _, Reason(kind=Why.ONCE_READY) if nearest:
             return f"NodePool {nearest.name} is not ready"
         case _, Reason(Why.SKIPPED_BUT_SUITS, {"reason": Reason(Why.BACKOFF_FOR_TIMEOUT)}):
             return "new nodes do not join the cluster"
@@ -120,7 +124,7 @@ def _maximum_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
     if scale_up.event is not None:
         # The event does not name the pool, which is certain only if the pod can use just one.
         target_pools = evidence.target_pools
-        pools = target_pools.all_pools.containing(target_pools.open_nodes)
+        pools = target_pools.all_pools.containing(target_pools.allowed_nodes)
         if len(pools) == 1 and pools[0].is_labelled:
             return f"pool {pools[0].name} is at its maximum size"
         return f"{scale_up.autoscaler} reports a pool at its maximum size"
@@ -132,7 +136,7 @@ def _maximum_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
 def maximum_sizes(scale_up: ScaleUpReport) -> dict[str, int]:
     """Return the maximum of each pool that would take the pod, but has reached that maximum."""
     sizes = {}
-    for answer in scale_up.forecast.answers:
+    for answer in scale_up.forecast.group_answers:
         match answer.reason:
             case Reason(
                 Why.SKIPPED_BUT_SUITS,
@@ -159,24 +163,26 @@ def _unsuitable_pool_clause(scale_up: ScaleUpReport) -> str:
     """
     if (nearest := scale_up.unsuitable_pool) is None:
         return ""
-    if not any(pool.name == nearest.name and pool.suits for pool in scale_up.forecast.own_pools):
+    if not any(
+        pool.name == nearest.name and pool.suits_pod for pool in scale_up.forecast.target_pools
+    ):
         return ""
     pool = f"NodePool {nearest.name}"
     match nearest.reason:
         case Reason(
-            why=Why.VOLUME_LABEL_CLASH,
+            kind=Why.VOLUME_LABEL_CLASH,
             values={"label": str(key), "wanted": Reason(Why.IN, {"text": value})},
         ):
             return f"{pool} does not allow {topology_word(key)} {value}, where its volume is"
         case Reason(
-            why=Why.POD_LABEL_CLASH,
+            kind=Why.POD_LABEL_CLASH,
             values={"label": str(key), "wanted": Reason(Why.IN, {"text": value})},
         ):
             return f"{pool} does not allow {topology_word(key)} {value}, which the pod requires"
-        case Reason(why=Why.NOT_FOR_SALE, values={"zones": tuple(zones), "offered": (_, *_)}):
+        case Reason(kind=Why.NOT_FOR_SALE, values={"zones": tuple(zones), "offered": (_, *_)}):
             return f"{pool} has no subnet in zone {join_names([*map(str, zones)], 'or')}"
-        case Reason(why=Why.NO_SUBNET):
+        case Reason(kind=Why.NO_SUBNET):
             return f"{pool} has no subnet in a zone that it allows"
-        case Reason(why=Why.TOO_LARGE | Why.TOO_LARGE_TOGETHER):
+        case Reason(kind=Why.TOO_LARGE | Why.TOO_LARGE_TOGETHER):
             return f"no instance type of {pool} is large enough"
     return f"{pool} can add no node for it"

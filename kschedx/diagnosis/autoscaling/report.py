@@ -35,19 +35,19 @@ class ScaleUpEvent(Record):
     """What the event says that the autoscaler did, such as "has failed to add a node"."""
     adds: bool
     """Whether the event says that a node is on its way."""
-    summary: Hidden[str] = ""
+    short_message: Hidden[str] = ""
     """A shorter `message` that does not quote the event; empty if `message` is to be used."""
     event_to_quote: Hidden[ReportedMessage | None] = None
     """The part of the event that is about the pod's pools, if its words are worth quoting."""
     obstacle: Hidden[Obstacle | None] = None
     """The limit or failure that the event reports; None if it reports neither."""
-    mismatch: Hidden[str] = ""
+    unmet_requirements_text: Hidden[str] = ""
     """The pod's requirements that no node group meets, such as "volume and node selector"."""
-    taint: Hidden[str] = ""
+    taint_text: Hidden[str] = ""
     """Words such as "the taint gpu=true" or "a taint", if taints are the only reason to decline."""
     taint_key: Hidden[str] = ""
     """The key of the first taint that the event names; empty if it names none."""
-    names_selector: Hidden[bool] = False
+    reports_selector_mismatch: Hidden[bool] = False
     """Whether the event says that a node group does not match the pod's node selector."""
     is_cluster_limit: Hidden[bool] = False
     """Whether the obstacle is a limit for the whole cluster, not the maximum of one node group."""
@@ -92,15 +92,15 @@ class ScaleUpReport(Record):
     """What kschedx's model of the autoscaler would do for the pod."""
     event: ScaleUpEvent | None = None
     """The autoscaler's event on the pod, if it corrects or adds to the prediction; else null."""
-    overdue: Hidden[bool] = False
+    is_overdue: Hidden[bool] = False
     """Whether the autoscaler should have begun to add `node` long ago."""
     remarks: Hidden[tuple[str, ...]] = ()
     """The notes that come from events and from the search for fixes."""
     remedies: Hidden[Mapping[str, str]] = field(default_factory=dict)
     """For each group's name, the change that would make that group add a node."""
-    failure: Hidden[ReportedMessage | None] = None
+    failure_event: Hidden[ReportedMessage | None] = None
     """The event that says why the autoscaler has failed or declined; None if none says more."""
-    events_read: Hidden[tuple[Origin | None, ...]] = ()
+    covered_events: Hidden[tuple[Origin | None, ...]] = ()
     """The events that the report already covers, so that the answer does not quote them again."""
 
     @published
@@ -121,35 +121,41 @@ class ScaleUpReport(Record):
     @published
     def node(self) -> NewNode | None:
         """The node that the autoscaler would add; null if it adds none, or if that is unknown."""
-        if (node := self.forecast.node) is None:
+        if (node := self.forecast.expected_node) is None:
             return None
         group = f"{self.group_noun} {join_names(node.pools, 'or')}"
-        return NewNode(group, node.instance_types, node.price, node.pods, _name_starting_node(node))
+        return NewNode(
+            group, node.instance_types, node.price, node.other_pod_keys, _name_starting_node(node)
+        )
 
     @published
     def trouble(self) -> str:
         """The reason why the new node may never run the pod; usually empty."""
-        return describe_reason(self.forecast.trouble)
+        return describe_reason(self.forecast.new_node_problem)
 
     @published
     def answers(self) -> tuple[GroupReport, ...]:
         """The result for each NodePool or node group, the pod's own first; empty with a node."""
-        in_order = sorted(self.forecast.answers, key=lambda answer: not answer.is_own)
+        in_order = sorted(self.forecast.group_answers, key=lambda answer: not answer.is_target_pool)
         return tuple(map(self._group_report, in_order))
 
     def _group_report(self, answer: GroupAnswer) -> GroupReport:
         remedy = self.remedies.get(answer.name) or describe_reason(answer.remedy)
-        return GroupReport(answer.name, describe_reason(answer.reason), answer.decided, remedy)
+        return GroupReport(answer.name, describe_reason(answer.reason), answer.is_decided, remedy)
 
     @published
     def reason(self) -> str:
         """The reason why the autoscaler considers no group at all for the pod; usually empty."""
-        return describe_reason(self.forecast.reason)
+        return describe_reason(self.forecast.pod_ignored_reason)
 
     @published
     def notes(self) -> tuple[str, ...]:
         """Notes on the data behind this prediction, and on autoscaler messages that may mislead."""
-        other = ScaleUpReport(self.forecast.other).headline if self.forecast.other else ""
+        other = (
+            ScaleUpReport(self.forecast.other_autoscaler_answer).headline
+            if self.forecast.other_autoscaler_answer
+            else ""
+        )
         return tuple(
             filter(None, (*map(describe_reason, self.forecast.notes), other, *self.remarks))
         )
@@ -160,14 +166,14 @@ class ScaleUpReport(Record):
         return self.forecast.adds_node if self.event is None else self.event.adds
 
     @property
-    def retries(self) -> bool:
+    def will_retry(self) -> bool:
         """Whether the autoscaler has failed to add a node, and will try again."""
-        return self.forecast.retries
+        return self.forecast.will_retry
 
     @property
-    def undecided(self) -> bool:
+    def is_undecided(self) -> bool:
         """Whether too little is known to say if the autoscaler adds a node."""
-        return self.event is None and self.forecast.undecided
+        return self.event is None and self.forecast.is_undecided
 
     @property
     def obstacle(self) -> Obstacle | None:
@@ -189,17 +195,25 @@ class ScaleUpReport(Record):
         forecast = self.forecast
         nearest = self.forecast.likeliest_group
         # With an obstacle, or a `reason` to ignore the pod altogether, the cause is another one.
-        if nearest is None or self.adds is not False or self.obstacle or forecast.reason:
+        if (
+            nearest is None
+            or self.adds is not False
+            or self.obstacle
+            or forecast.pod_ignored_reason
+        ):
             return None
         is_own_and_tolerated = any(
-            pool.name == nearest.name and not pool.untolerated for pool in forecast.own_pools
+            pool.name == nearest.name and not pool.untolerated_taint_keys
+            for pool in forecast.target_pools
         )
         return nearest if is_own_and_tolerated else None
 
     @property
-    def has_joined(self) -> bool:
+    def has_node_registered(self) -> bool:
         """Whether the new node has registered already, and only has to finish starting."""
-        return self.forecast.node is not None and self.forecast.node.has_registered
+        return (
+            self.forecast.expected_node is not None and self.forecast.expected_node.has_registered
+        )
 
     @property
     def verb(self) -> str:
@@ -209,7 +223,7 @@ class ScaleUpReport(Record):
     @property
     def new_node_text(self) -> str:
         """The new node as text, such as "NodePool default, m5.xlarge or 11 other types"."""
-        node = self.forecast.node
+        node = self.forecast.expected_node
         described = self.node
         if node is None or described is None:
             return ""
@@ -226,8 +240,8 @@ class ScaleUpReport(Record):
             text += f", once the pod is {age} old, as its annotation asks"
         if node.price:
             text += f", from ${node.price:.3g} an hour"
-        if node.pods:
-            text += f", together with {format_count(len(node.pods), 'other pod')}"
+        if node.other_pod_keys:
+            text += f", together with {format_count(len(node.other_pod_keys), 'other pod')}"
         return text
 
     @published
@@ -245,7 +259,7 @@ class ScaleUpReport(Record):
             return f"{self.autoscaler} would add no node: {self.reason}"
         if self.adds is None:
             return f"{self.autoscaler} may or may not add a node"
-        if not self.forecast.answers:
+        if not self.forecast.group_answers:
             return f"{self.autoscaler} would add no node: there is no {self.group_noun}"
         return f"{self.autoscaler} would add no node"
 
@@ -262,7 +276,7 @@ class ScaleUpReport(Record):
                 )
             but = f", but {self.trouble}" if self.trouble else ""
             return f"{self.autoscaler} {self.verb} a node{but}"
-        if self.forecast.reason == Reason(Why.DAEMON_POD):
+        if self.forecast.pod_ignored_reason == Reason(Why.DAEMON_POD):
             return ""  # nobody expects a new node for a DaemonSet's pod or a static pod
         nearest = self.nearest
         if self.reason or nearest is None:
@@ -279,8 +293,8 @@ class ScaleUpReport(Record):
 
 def _name_starting_node(node: ExpectedNode) -> str:
     """Return words such as "NodeClaim default-x2k" or "3 new nodes"; empty if none is starting."""
-    if not node.starting:
+    if not node.starting_count:
         return ""
-    if not node.source:
-        return format_count(node.starting, "new node")
-    return f"{'node' if node.has_registered else 'NodeClaim'} {node.source}"
+    if not node.source_name:
+        return format_count(node.starting_count, "new node")
+    return f"{'node' if node.has_registered else 'NodeClaim'} {node.source_name}"

@@ -59,25 +59,27 @@ def autoscaler_rows(evidence: Evidence) -> Iterator[Row]:
 def scale_up_rows(scale_up: ScaleUpReport) -> Iterator[Row]:
     """Yield one row on the autoscaler's decision, and one that quotes its failure, if any."""
     forecast = scale_up.forecast
-    failure = scale_up.failure
+    failure = scale_up.failure_event
     nearest = forecast.likeliest_group
     if scale_up.event is not None:
         yield _event_row(scale_up.event, is_quoted=failure is not None)
-    elif forecast.node is not None and not forecast.knows_groups:
+    elif forecast.expected_node is not None and not forecast.knows_groups:
         yield _unsure_row(scale_up, "its status was not read")
-    elif forecast.node is not None:
-        yield _autoscaler_row(_describe_new_node(forecast.node, scale_up))
-    elif forecast.reason == IGNORES_DAEMON_PODS:
+    elif forecast.expected_node is not None:
+        yield _autoscaler_row(_describe_new_node(forecast.expected_node, scale_up))
+    elif forecast.pod_ignored_reason == IGNORES_DAEMON_PODS:
         return  # nobody expects a new node for a DaemonSet's pod or a static pod
-    elif forecast.reason is not None:  # the autoscaler considers no pool at all for the pod
-        yield _autoscaler_row(f"adds no node: {_in_few_words(forecast.reason)}")
+    elif (
+        forecast.pod_ignored_reason is not None
+    ):  # the autoscaler considers no pool at all for the pod
+        yield _autoscaler_row(f"adds no node: {_in_few_words(forecast.pod_ignored_reason)}")
     elif nearest is None:
         yield _autoscaler_row(f"adds no node: {scale_up.autoscaler} has no {scale_up.group_noun}")
-    elif not nearest.decided:
+    elif not nearest.is_decided:
         # OTHER_GROUPS stands for the node groups that the snapshot does not show.
         where = "" if nearest.name == OTHER_GROUPS else f" to {_name_pool(nearest.name, scale_up)}"
         yield _unsure_row(scale_up, _in_few_words(nearest.reason), where)
-    elif not nearest.is_own:  # the pod is not meant even for the likeliest pool
+    elif not nearest.is_target_pool:  # the pod is not meant even for the likeliest pool
         yield _autoscaler_row("has no pool that the pod may use")
     else:
         yield _autoscaler_row(_describe_refusal(nearest, scale_up))
@@ -86,7 +88,7 @@ def scale_up_rows(scale_up: ScaleUpReport) -> Iterator[Row]:
 
 
 def _autoscaler_row(text: str) -> Row:
-    return Row(Label.AUTOSCALER, text, is_computed=True)
+    return Row(Label.AUTOSCALER, text, is_from_simulation=True)
 
 
 def _unsure_row(scale_up: ScaleUpReport, why: str, where: str = "") -> Row:
@@ -105,7 +107,7 @@ def _event_row(event: ScaleUpEvent, *, is_quoted: bool) -> Row:
     quotation of the event (`is_quoted`) for a limit or a failure.
     """
     is_detail = event.adds or (is_quoted and event.obstacle is not None)
-    return Row(Label.AUTOSCALER, event.summary or event.message, is_detail=is_detail)
+    return Row(Label.AUTOSCALER, event.short_message or event.message, is_detail=is_detail)
 
 
 def _describe_new_node(node: ExpectedNode, scale_up: ScaleUpReport) -> str:
@@ -114,9 +116,9 @@ def _describe_new_node(node: ExpectedNode, scale_up: ScaleUpReport) -> str:
     text = f"would add a node to {pool}"
     if scale_up.node is not None and scale_up.node.starting:
         text = f"is starting {scale_up.node.starting} in {pool}"
-    # `trouble` says why the node may never run the pod. With `retries`, an attempt to add it has
+    # `trouble` says why the node may never run the pod. With `will_retry`, an attempt to add it has
     # failed already, so the row does not announce a node.
-    if scale_up.trouble and scale_up.retries:
+    if scale_up.trouble and scale_up.will_retry:
         return scale_up.trouble
     if scale_up.trouble:
         return f"{text}, but {scale_up.trouble}"
@@ -160,7 +162,7 @@ def _describe_refusal(answer: GroupAnswer, scale_up: ScaleUpReport) -> str:
             Why.SKIPPED_BUT_SUITS, {"reason": Reason(why, values), "size": size, "maximum": maximum}
         ) if why in _BACKOFF_WORDS:
             # If there is a `failure`, a row of its own quotes the error.
-            shows_error = values.get("error") and scale_up.failure is None
+            shows_error = values.get("error") and scale_up.failure_event is None
             error = f" ({values['error']})" if shows_error else ""
             return (
                 f"{pool} has {size} of at most {maximum} nodes, "
@@ -184,8 +186,8 @@ def _describe_refusal(answer: GroupAnswer, scale_up: ScaleUpReport) -> str:
             Why.VOLUME_LABEL_CLASH | Why.POD_LABEL_CLASH,
             {"wanted": Reason(Why.IN), "offered": Reason(Why.VALUES, {"text": values})},
         ) if any(
-            own_pool.name == answer.name and own_pool.suits
-            for own_pool in scale_up.forecast.own_pools
+            own_pool.name == answer.name and own_pool.suits_pod
+            for own_pool in scale_up.forecast.target_pools
         ):
             return f"{pool} allows only {values}"
         case Reason(Why.NO_SUBNET, {"allowed": tuple(allowed), "subnets": tuple(subnets)}):
@@ -206,7 +208,7 @@ def _shorten_reason(reason: Reason) -> Reason:
         case {"cause": Cause() as cause}:
             return Why.QUOTED.of(text=_describe_cause(cause))
         case {"reason": Reason() as inner, **others} if not others:
-            return reason.why.of(reason=_shorten_reason(inner))
+            return reason.kind.of(reason=_shorten_reason(inner))
     return reason
 
 
@@ -216,7 +218,7 @@ def _describe_cause(cause: Cause) -> str:
         case room.InsufficientResource(resource=resource, requested=requested):
             free = max(0, cause.allocatable - cause.used)
             unit = Unit.of(resource, requested, [free])
-            room_left = f"only {unit.amount(free)} free" if free else f"no {unit.noun}"
+            room_left = f"only {unit.format_with_noun(free)} free" if free else f"no {unit.noun}"
             return f"it would have {room_left}"
         case placement.UntoleratedTaint(key=key, value=value, effect=effect):
             return f"it would have the taint {Taint(key, value, effect)}"
@@ -230,7 +232,7 @@ def _describe_cause(cause: Cause) -> str:
             return f"the spread rule excludes {_name_domain(cause.topology_key)} too"
         case neighbours.PodAffinityNotMet():
             return f"the pod affinity excludes {_name_domain(cause.topology_key)} too"
-    return cause.subject()
+    return cause.short_label()
 
 
 def _name_domain(topology_key: str) -> str:

@@ -58,7 +58,7 @@ class MixedCauses(Diagnosis):
         *others, closest = evidence.funnel.remaining_groups
         yield _example_row(closest)
         yield from (_example_row(group).as_detail() for group in others)
-        if closest.stage.permanent:  # even the closest nodes are ruled out, as by a label
+        if closest.stage.is_permanent:  # even the closest nodes are ruled out, as by a label
             yield from rejection_rows((node for group in others for node in group.nodes), evidence)
             yield from excluded_rows(evidence)
         else:
@@ -69,7 +69,7 @@ def _example_row(group: RejectionGroup) -> Row:
     """Return a row with the full cause on the first node of the group."""
     example = inflect(len(group.nodes), "", ", for example")
     text = f"on {group.nodes[0]}{example}: {', and '.join(group.cause.clauses())}"
-    return Row(Label.WHY, text, is_computed=True)
+    return Row(Label.WHY, text, is_from_simulation=True)
 
 
 _MAX_EVENTS: Final = 3
@@ -95,18 +95,20 @@ class OtherCause(Diagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         """Yield remarks that quote the newest events about problems of the pod or its claims."""
         for item in event_subjects([evidence.pod], evidence.snapshot):
-            # `phrases` are the error phrases that kschedx recognizes in an event's message.
+            # `known_phrases` are the error phrases that kschedx recognizes in an event's message.
             problems = [
                 event
                 for event in events_of(evidence.snapshot, item)
-                if (event.warning or event.phrases) and event.reason != "FailedScheduling"
+                if (event.is_warning or event.known_phrases) and event.reason != "FailedScheduling"
             ]
             for event in problems[:_MAX_EVENTS]:
-                times = f", {event.times} times" if event.times > 1 else ""
+                times = f", {event.occurrence_count} times" if event.occurrence_count > 1 else ""
                 text = f": {event.text}" if event.text else ""
                 whose = "the pod" if item is evidence.pod else f"claim {item.name}"
                 message = f"event {event.reason} of {whose}{times}{text}"
-                yield make_remark("event", message, item, reason=event.reason, count=event.times)
+                yield make_remark(
+                    "event", message, item, reason=event.reason, count=event.occurrence_count
+                )
 
     def reason(self, evidence: Evidence) -> str:
         causes = early_causes(evidence)
@@ -120,7 +122,7 @@ class OtherCause(Diagnosis):
     def shared_reason(self, evidence: Evidence) -> str:
         causes = early_causes(evidence)
         if causes and len(causes[0].clauses()) <= 1:
-            return causes[0].shared_sentence()
+            return causes[0].pod_independent_sentence()
         return self.reason(evidence)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:

@@ -66,12 +66,12 @@ class ForeignRule(Record):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield a row on the difference, which also says who makes it if that is known."""
         template = f"the template of {evidence.own_workload}"
-        rule = self.rule.words
+        rule = self.rule.description
         differences = evidence.template_differences
         # The pod of an operator is also compared with its custom resource.
         compared_with = differences.not_in_resource.get(self.rule) or template
-        # `generated` has the rules that the workload's own controller adds, with a sentence on why.
-        if why_added := differences.generated.get(self.rule):
+        # `controller_rule_reasons` has the rules that the workload's own controller adds, with a sentence on why.
+        if why_added := differences.controller_rule_reasons.get(self.rule):
             yield Row(Label.WHY, f"Its {rule} is not in {compared_with}. {why_added}")
         elif self.added:
             yield Row(Label.WHY, f"its {rule} is not in {compared_with}")
@@ -90,7 +90,7 @@ def foreign_rules(evidence: Evidence) -> tuple[ForeignRule, ...]:
         return ()
     differences = evidence.template_differences
     by_kind_and_key: dict[object, ForeignRule] = {}
-    for rules, added in ((differences.added, True), (differences.removed, False)):
+    for rules, added in ((differences.added_rules, True), (differences.removed, False)):
         for rule in rules:
             is_main = _is_main_problem(rule, evidence, added=added)
             if is_main is not None:  # None means that the difference does no harm
@@ -105,13 +105,13 @@ def added_rule_rows(evidence: Evidence) -> Iterator[Row]:
     """
     addition_by_rule = {addition.rule: addition for addition in additions_of(evidence.pod)}
     for rule in placement_rules(evidence.pod):
-        if rule.words not in addition_by_rule:
+        if rule.description not in addition_by_rule:
             continue
         if rule.kind in (RuleKind.PRIORITY_CLASS, RuleKind.TOLERATION):
             continue
         causes = chain.from_iterable(evidence.causes.by_node.values())
         if any(_is_due_to(cause, rule, evidence, added=True) for cause in causes):
-            yield Row(Label.WHY, added_rule_clause(addition_by_rule[rule.words]))
+            yield Row(Label.WHY, added_rule_clause(addition_by_rule[rule.description]))
             return
 
 
@@ -137,7 +137,7 @@ def _is_main_problem(rule: PlacementRule, evidence: Evidence, *, added: bool) ->
         return _is_due_to(cause, rule, evidence, added=added)
 
     # The main causes are those from PreFilter, and those on the nodes that pass the most checks.
-    prefilter = evidence.attempt.prefilter
+    prefilter = evidence.attempt.prefilter_rejection
     main_causes = list(prefilter.causes) if prefilter else []
     main_causes += (
         cause for group in evidence.funnel.remaining_groups for cause in group.causes.values()
@@ -190,7 +190,7 @@ def _is_due_to_runtime(cause: Cause, evidence: Evidence) -> bool:
     """Return whether the overhead or the nodeSelector of the pod's RuntimeClass is the cause."""
     if isinstance(cause, InsufficientResource):
         overhead = evidence.pod.spec.overhead.get(cause.resource, 0)
-        return scheduler_amount(cause.resource, overhead) >= cause.short_by()
+        return scheduler_amount(cause.resource, overhead) >= cause.missing_amount()
     failed = cause.failed if isinstance(cause, NodeAffinityMismatch) else ()
     return any(requirement.key in _runtime_selector_keys(evidence) for requirement in failed)
 

@@ -74,8 +74,8 @@ def _conflicts_with_other_pods(evidence: Evidence) -> bool:
     """Return whether a node rejects the pod for a host port, inter-pod affinity or spreading."""
     return any(
         isinstance(cause, HostPortTaken) or type(cause).__module__ == neighbours.__name__
-        for group in evidence.attempt.grouped.alike
-        for cause in group.example.causes
+        for group in evidence.attempt.grouped_traces.alike
+        for cause in group.first_trace.causes
     )
 
 
@@ -87,7 +87,7 @@ _for_placed = _lazy_entries(lambda evidence: evidence.placement is not None, "ku
 _for_volcano = _lazy_entries(lambda evidence: evidence.attempt.batch is not None, "scheduler")
 # These are for an input that lacks the nodes, or fields that a replay of the scheduler needs.
 _for_incomplete_input = _lazy_entries(
-    lambda evidence: not evidence.replayed or bool(evidence.gap), "scheduler"
+    lambda evidence: not evidence.was_replayed or bool(evidence.input_gap), "scheduler"
 )
 
 DIAGNOSES: Final[tuple[type[Diagnosis] | _LazyDiagnosis, ...]] = (
@@ -245,7 +245,7 @@ def pod_diagnoses(evidence: Evidence | None = None) -> Iterator[type[Diagnosis]]
 
 def _diagnoses_to_try(evidence: Evidence) -> Iterable[type[Diagnosis]]:
     """Return the diagnoses to try: those of a pod, or those of a workload or other object."""
-    if evidence.gap is not None and evidence.gap.matches_no_node:
+    if evidence.input_gap is not None and evidence.input_gap.matches_no_node:
         # The input lacks the pod's rules, but the scheduler's message proves that no node matches.
         return (labels.NoMatchingNode,)
     if evidence.subject is None:  # the question is about the pod, not a workload or other object

@@ -6,7 +6,7 @@ attempt and *what-if* results, such as whether the pod fits without the old pods
 clause for the answer's first sentence, `rows` are the labelled lines below it, and `outlook` says
 what happens if nobody acts.
 
-`evidence.shortage` is about the usable nodes that lack room. Its `short_everywhere` has the
+`evidence.shortage` is about the usable nodes that lack room. Its `short_on_all_nodes` has the
 resources that all of them lack, and its `others` the usable nodes that reject the pod for another
 cause. A nomination's `victims` are the pods of lower priority that terminate on the nominated node,
 and its `then` has the causes that remain there once the terminating pods are gone.
@@ -87,7 +87,9 @@ class RolloutStuck(Diagnosis):
         deadlock = evidence.what_if.deadlock
         if deadlock is None or evidence.situation is not Situation.ROLLOUT_DEADLOCK:
             return None
-        if evidence.gets_new_node or evidence.recovery:  # a new node or pod ends the deadlock
+        if (
+            evidence.gets_new_node or evidence.recovery_forecast
+        ):  # a new node or pod ends the deadlock
             return None
         node = deadlock.nodes[0]
         pods = tuple(pod.key for pod in deadlock.pods)
@@ -112,7 +114,7 @@ class RolloutStuck(Diagnosis):
             case room.HostPortTaken(port=port):
                 return f"{old_pods_hold} host port {port}"
             case room.ClaimInUse(claim=claim):
-                return f"{old_pods_hold} claim {evidence.name(claim)}"
+                return f"{old_pods_hold} claim {evidence.relative_name(claim)}"
             case neighbours.PodAntiAffinityConflict() | neighbours.RepelledByPod():
                 text = f"anti-affinity keeps it away from {old_pods}"
                 if self.domains:
@@ -130,7 +132,7 @@ class RolloutStuck(Diagnosis):
         self, resource: str, old_pods_hold: str, evidence: Evidence
     ) -> str:
         """Say who holds a resource such as GPUs. `old_pods_hold` is a subject with its verb."""
-        unit = evidence.unit(resource)
+        unit = evidence.display_unit(resource)
         nodes = evidence.cluster.nodes.values()
         if sum(node.allocatable.get(resource, 0) for node in nodes) == 1:
             return f"{old_pods_hold} the only {unit.noun_for(1)}"
@@ -145,7 +147,11 @@ class RolloutStuck(Diagnosis):
     def _is_held_by_others_too(resource: str, evidence: Evidence) -> bool:
         """Return whether all usable nodes lack the resource, and other workloads hold some."""
         shortage = evidence.shortage
-        if shortage is None or shortage.others or resource not in shortage.short_everywhere:
+        if (
+            shortage is None
+            or shortage.other_rejection_groups
+            or resource not in shortage.short_on_all_nodes
+        ):
             return False
         pods = (pod for name in shortage.nodes for pod in evidence.cluster.nodes[name].pods)
         return any(
@@ -162,10 +168,12 @@ class RolloutStuck(Diagnosis):
         else:
             yield from self._rows_on_old_pods(cause, evidence)
             yield from node_rows(
-                evidence, covered=funnel.causes(type(cause), funnel.remaining_groups)
+                evidence, covered=funnel.main_causes(type(cause), funnel.remaining_groups)
             )
         # Also name the nodes that the pod cannot move to, because its volumes rule them out.
-        unreachable = (group for group in funnel.excluded if group.stage is FunnelStage.VOLUMES)
+        unreachable = (
+            group for group in funnel.excluded_groups if group.stage is FunnelStage.VOLUMES
+        )
         yield from rejection_rows((node for group in unreachable for node in group.nodes), evidence)
         yield self._strategy_row(evidence)
         owner = evidence.template_owner
@@ -217,7 +225,7 @@ class RolloutStuck(Diagnosis):
             for pod in look_up_pods(self.old_pods, evidence)
             if (node := nodes.get(node_of(pod)))
         }
-        causes = evidence.funnel.causes(Cause, evidence.funnel.remaining_groups).values()
+        causes = evidence.funnel.main_causes(Cause, evidence.funnel.remaining_groups).values()
         keys = (
             cause.pod
             for cause in causes
@@ -274,12 +282,12 @@ def _spread_clause(cause: neighbours.SkewTooLarge, old_pods: str, evidence: Evid
 def _describe_lack_of_room(evidence: Evidence) -> str:
     """Say what all usable nodes lack, such as "no node of pool web has enough free memory"."""
     shortage = evidence.shortage
-    if shortage is None or shortage.others or not shortage.short_everywhere:
+    if shortage is None or shortage.other_rejection_groups or not shortage.short_on_all_nodes:
         lacking = "room"
-    elif PODS in shortage.short_everywhere:
+    elif PODS in shortage.short_on_all_nodes:
         lacking = "a free pod slot"
     else:
-        nouns = [evidence.unit(name).noun for name in shortage.short_everywhere]
+        nouns = [evidence.display_unit(name).noun for name in shortage.short_on_all_nodes]
         lacking = f"enough free {join_few_names(nouns)}"
     if is_one_per_node(evidence.pod):
         return f"its node does not have {lacking}"
@@ -390,13 +398,13 @@ class TerminationStuck(Diagnosis):
         return cls(node, worst.key, max(overdue[worst.key], 0), len(stuck))
 
     def reason(self, evidence: Evidence) -> str:
-        return f"it waits for pod {evidence.name(self.pod)}, which is stuck terminating"
+        return f"it waits for pod {evidence.relative_name(self.pod)}, which is stuck terminating"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         host = evidence.snapshot.all(Pod)[self.pod].spec.node_name
         # If the snapshot's time is unknown, the newest timestamp in it stands for the present.
         at_least = "" if evidence.snapshot.taken_at else "at least "
-        pod = f"pod {evidence.name(self.pod)}"
+        pod = f"pod {evidence.relative_name(self.pod)}"
         yield from rejection_rows([self.node], evidence)
         if self.overdue_seconds > RETRY_SECONDS:
             ago = f"{at_least}{format_age(self.overdue_seconds)} ago"
@@ -410,7 +418,7 @@ class TerminationStuck(Diagnosis):
         return finalizer_needs(evidence.snapshot.all(Pod)[self.pod], evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook:
-        return waiting_outlook(f"pod {evidence.name(self.pod)} is gone")
+        return waiting_outlook(f"pod {evidence.relative_name(self.pod)} is gone")
 
 
 def _nomination_row(node: str) -> Row:
@@ -503,9 +511,9 @@ class NominationOutdated(Diagnosis):
         if cause.code == InsufficientResource.code:
             resource = cause.facts["resource"]
             free = cause.facts["allocatable"] - cause.facts["used"]
-            amount = evidence.unit(resource).amount(max(0, free))
+            amount = evidence.display_unit(resource).format_with_noun(max(0, free))
             yield needs_row(resource, evidence)
-            yield Row(Label.FREE, f"{amount} on {self.node}{without}", is_computed=True)
+            yield Row(Label.FREE, f"{amount} on {self.node}{without}", is_from_simulation=True)
         elif groups and groups[0].cause.code == cause.code:
             yield from rejection_rows([self.node], evidence)
         else:

@@ -99,7 +99,7 @@ def deletion_candidates(attempt: Attempt, cluster: ClusterView) -> list[tuple[De
         return []
 
     def has_lower_priority(key: str) -> bool:
-        pod = cluster.find(key)
+        pod = cluster.find_pod(key)
         return pod is not None and pod.priority < priority
 
     def lower_priority_deletions(
@@ -164,9 +164,9 @@ def _closed_nodes(attempt: Attempt) -> set[str]:
     """Return the nodes that their labels or taints rule out, so that no deletion can help there."""
     permanent_causes = NodeAffinityMismatch | UntoleratedTaint
     nodes: set[str] = set()
-    for group in attempt.grouped.alike:
-        if any(isinstance(cause, permanent_causes) for cause in group.example.causes):
-            nodes.update(group.causes)  # its keys are the names of the group's nodes
+    for group in attempt.grouped_traces.alike:
+        if any(isinstance(cause, permanent_causes) for cause in group.first_trace.causes):
+            nodes.update(group.causes_by_node)  # its keys are the names of the group's nodes
     return nodes
 
 
@@ -187,7 +187,7 @@ def _resource_deletions(
     def sum_requests(pods: list[PodView]) -> int:
         return sum(pod.requests.get(cause.resource, 0) for pod in pods)
 
-    yield from _deletions_that_free(rejection, sum_requests, cause.short_by() or 0)
+    yield from _deletions_that_free(rejection, sum_requests, cause.missing_amount() or 0)
 
 
 def _deletions_that_free(
@@ -240,7 +240,7 @@ def _delete_only_conflict(
 
     `count` is the number of conflicting pods, of which `pods` names at least the first.
     """
-    pod = rejection.cluster.find(pods[0]) if count == 1 else None
+    pod = rejection.cluster.find_pod(pods[0]) if count == 1 else None
     if pod is not None and pod.priority <= rejection.pod.priority:
         yield Deletion(pod.pod.spec.node_name or rejection.node.name, (pod.key,))
 
@@ -250,7 +250,7 @@ def _skew_deletions(cause: SkewTooLarge, rejection: PodAndRejectingNode) -> Iter
 
     As few pods as possible are deleted, starting with the youngest.
     """
-    needed = cause.short_by()
+    needed = cause.missing_amount()
     if needed > _MAX_DELETED_PODS:
         return
     try:
@@ -324,7 +324,7 @@ def _device_deletions(cause: NoDevices, rejection: PodAndRejectingNode) -> Itera
         keys = {pod.key for pod in pods}
         return sum(count for users, count in held_devices if users <= keys)
 
-    yield from _deletions_that_free(rejection, count_freed, request.missing)
+    yield from _deletions_that_free(rejection, count_freed, request.missing_count)
 
 
 _PROPOSER_BY_CAUSE: Final[ByClass[Callable[[Any, PodAndRejectingNode], Iterable[Deletion]]]] = {
@@ -363,7 +363,7 @@ def claims_to_give_up(
     """
     if pod.key in pods_stopped_with(keys, cluster.snapshot):
         return None  # the pod's whole group would start again, and meet the same problem
-    deleted = [view.pod for key in keys if (view := cluster.find(key)) is not None]
+    deleted = [view.pod for key in keys if (view := cluster.find_pod(key)) is not None]
     if not any(victim.metadata.controller and not victim.terminating for victim in deleted):
         return ()  # the deletion causes no new pod that would need a node
     if not all(victim.metadata.controller for victim in deleted):
@@ -439,7 +439,7 @@ def preempted_affinity_partners(attempt: Attempt, cluster: ClusterView) -> Itera
     if not attempt.preemption:
         return
     pod = attempt.pod
-    for node, trace in attempt.preemption.still_rejected.items():
+    for node, trace in attempt.preemption.still_rejecting_nodes.items():
         causes = [cause for verdict in trace.verdicts for cause in verdict.causes]
         if not causes or not all(isinstance(cause, PodAffinityNotMet) for cause in causes):
             continue

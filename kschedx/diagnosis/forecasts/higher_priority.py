@@ -68,7 +68,7 @@ class Priority(Record):
         return self.priority_class or self.new_name
 
     @property
-    def class_words(self) -> str:
+    def class_text(self) -> str:
         """The PriorityClass in words, such as "PriorityClass high (1000)"."""
         return describe_class(self.priority_class, self.priority)
 
@@ -157,7 +157,11 @@ class PriorityReplay(Record):
 def chosen_preemption(attempt: Attempt) -> PreemptionCandidate | None:
     """Return the node and victims that the preemption dry run chooses; None if it finds none."""
     preemption = attempt.preemption
-    return preemption.candidates[preemption.best[0]] if preemption and preemption.best else None
+    return (
+        preemption.candidates[preemption.best_nodes[0]]
+        if preemption and preemption.best_nodes
+        else None
+    )
 
 
 def priority_for(pod: Pod, least: int, snapshot: Snapshot, *, is_exact: bool = False) -> Priority:

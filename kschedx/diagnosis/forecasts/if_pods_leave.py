@@ -3,9 +3,9 @@
 `summarize_preemption` reports what the scheduler's own preemption would do. `evaluate_what_ifs`
 computes the scheduler's decision again for a copy of the cluster that lacks some pods: the
 terminating ones, the old pods of the pod's own rollout, or pods of lower priority that a person
-could delete. An `Attempt` is the result of one such scheduling cycle, and its `winners` are the
-best nodes that fit. Its `held` is set if the scheduler does not try the pod, as with a gate, and
-its `prefilter` if it rejects the pod before any node is checked. The docstrings of the result
+could delete. An `Attempt` is the result of one such scheduling cycle, and its `best_nodes` are the
+best nodes that fit. Its `pre_enqueue_rejection` is set if the scheduler does not try the pod, as with a gate, and
+its `prefilter_rejection` if it rejects the pod before any node is checked. The docstrings of the result
 classes are published in the JSON schemas.
 """
 
@@ -88,7 +88,9 @@ def victims_of(candidate: PreemptionCandidate) -> tuple[Victim, ...]:
     """Return the pods that would be evicted from the candidate node, most important first."""
     return tuple(
         Victim(
-            PodReference.of(victim.pod), candidate.violated.get(victim.key, ()), victim.terminating
+            PodReference.of(victim.pod),
+            candidate.violated_budgets_by_victim.get(victim.key, ()),
+            victim.terminating,
         )
         for victim in candidate.victims
     )
@@ -176,7 +178,7 @@ def summarize_preemption(attempt: Attempt, cluster: ClusterView) -> PreemptionSu
     Return None if the attempt has no preemption dry run, or ended before any node was checked.
     """
     preemption = attempt.preemption
-    if preemption is None or attempt.prefilter is not None:
+    if preemption is None or attempt.prefilter_rejection is not None:
         return None
     if not preemption.enabled:
         return PreemptionSummary(PreemptionVerdict.DISABLED)
@@ -185,17 +187,23 @@ def summarize_preemption(attempt: Attempt, cluster: ClusterView) -> PreemptionSu
         return PreemptionSummary(PreemptionVerdict.NOT_ELIGIBLE, why_not=why_not)
     if preemption.unknown_reason:
         return PreemptionSummary(PreemptionVerdict.NOT_CHECKED, why_not=preemption.unknown_reason)
-    chosen = preemption.candidates[preemption.nominated[0]] if preemption.nominated else None
+    chosen = (
+        preemption.candidates[preemption.nominatable_nodes[0]]
+        if preemption.nominatable_nodes
+        else None
+    )
     return PreemptionSummary(
         PreemptionVerdict.WOULD_EVICT if chosen else PreemptionVerdict.CANNOT_HELP,
-        nodes=preemption.nominated,
+        nodes=preemption.nominatable_nodes,
         victims=victims_of(chosen) if chosen else (),
-        equals=tuple(PodReference.of(pod.pod) for pod in chosen.equivalent_pods) if chosen else (),
-        decided_by=preemption.decided_by,
+        equals=tuple(PodReference.of(pod.pod) for pod in chosen.alternative_victims)
+        if chosen
+        else (),
+        decided_by=preemption.deciding_criterion,
         candidate_count=len(preemption.candidates),
-        budgets_read=cluster.snapshot.read(PodDisruptionBudget),
-        not_helpful_count=len(preemption.not_helpful),
-        nothing_to_evict_count=len(preemption.no_victims),
+        budgets_read=cluster.snapshot.was_read(PodDisruptionBudget),
+        not_helpful_count=len(preemption.unresolvable_nodes),
+        nothing_to_evict_count=len(preemption.nodes_without_victims),
         still_rejected=_count_remaining_causes(preemption),
     )
 
@@ -203,9 +211,9 @@ def summarize_preemption(attempt: Attempt, cluster: ClusterView) -> PreemptionSu
 def _count_remaining_causes(preemption: Preemption) -> dict[str, int]:
     """Count the nodes for each cause that remains after all evictions, the most common first."""
     node_counts: Counter[str] = Counter()
-    for group in Traces.of(preemption.still_rejected).alike:
-        group_size = len(group.causes)  # it has one entry for each node
-        node_counts.update({cause.subject(): group_size for cause in group.example.causes})
+    for group in Traces.of(preemption.still_rejecting_nodes).alike:
+        group_size = len(group.causes_by_node)  # it has one entry for each node
+        node_counts.update({cause.short_label(): group_size for cause in group.first_trace.causes})
     return dict(sorted(node_counts.items(), key=lambda item: (-item[1], item[0])))
 
 
@@ -337,7 +345,7 @@ class WhatIf(Record):
     """Unhealthy nodes that the pod fits once they recover, and have stopped their old pods."""
 
     @property
-    def recoverable(self) -> frozenset[str]:
+    def recoverable_nodes(self) -> frozenset[str]:
         """The unavailable nodes whose recovery helps the pod, although they seem to be full."""
         return frozenset((*self.preempts_on, *self.fits_on))
 
@@ -354,7 +362,9 @@ def simulate_recreating_outdated(attempt: Attempt, waiting: WaitingSimulations) 
     """
     pod = attempt.pod.pod
     workload = rollable_owner(pod, waiting.cluster.snapshot)
-    is_stuck = not attempt.winners and attempt.held is None and not pod.terminating
+    is_stuck = (
+        not attempt.best_nodes and attempt.pre_enqueue_rejection is None and not pod.terminating
+    )
     if workload is None or not (is_stuck and workload.numbers_pods_in_sequence):
         return None
     revision = pod.labels.get(REVISION_LABEL, "")
@@ -402,14 +412,18 @@ def simulate_recreating_outdated(attempt: Attempt, waiting: WaitingSimulations) 
 
 def evaluate_what_ifs(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> WhatIf:
     """Test whether a pod that fits no node would fit if certain other pods were gone."""
-    if attempt.held is not None or attempt.prefilter is not None or attempt.winners:
+    if (
+        attempt.pre_enqueue_rejection is not None
+        or attempt.prefilter_rejection is not None
+        or attempt.best_nodes
+    ):
         return NO_WHAT_IF
 
     def place(pod: PodView, cluster: ClusterView) -> tuple[str, ...]:
-        return scheduler.place(pod, cluster).winners
+        return scheduler.place(pod, cluster).best_nodes
 
     preemption = attempt.preemption
-    preempts = preemption is not None and preemption.enabled and preemption.nominated
+    preempts = preemption is not None and preemption.enabled and preemption.nominatable_nodes
     return WhatIf(
         after_terminating=_try_without_terminating(attempt.pod, cluster, place),
         deadlock=_find_deadlock(attempt.pod, cluster, place),
@@ -422,7 +436,7 @@ def evaluate_what_ifs(attempt: Attempt, cluster: ClusterView, scheduler: Schedul
 def deadlock_of(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Deadlock | None:
     """Return the rollout deadlock that keeps this new pod Pending; None if there is none."""
     return _find_deadlock(
-        pod, cluster, lambda view, without: scheduler.place(view, without).winners
+        pod, cluster, lambda view, without: scheduler.place(view, without).best_nodes
     )
 
 
@@ -464,9 +478,9 @@ def _preempts_once_recovered(
     """Return the nodes on which the pod could preempt, were they not cordoned or unhealthy."""
     priority = attempt.pod.priority
     taint_keys: set[str] = set()
-    for group in attempt.grouped.alike:
-        for cause in filter(may_recover, group.example.causes):
-            if any(cluster.nodes[name].lowest_priority < priority for name in group.causes):
+    for group in attempt.grouped_traces.alike:
+        for cause in filter(may_recover, group.first_trace.causes):
+            if any(cluster.nodes[name].lowest_priority < priority for name in group.causes_by_node):
                 # Only a taint has a key. A cordon is tolerated with the key of UNSCHEDULABLE.
                 taint_keys.add(getattr(cause, "key", UNSCHEDULABLE.key))
     if not taint_keys:
@@ -542,16 +556,16 @@ def _find_manual_deletion(
         keys = tuple(key for deletion in deletions for key in deletion.pods)
         freed = cluster.without_objects(Pod, keys)
         retry = quick_attempt(freed.view(pod), freed, scheduler)
-        fits = retry.winners and retry.outcome is FilterResult.FITS
-        if fits and not unattachable_nodes(pod, retry.winners, freed):
-            placed = scheduler.bind(retry.pod, freed, retry.winners[0])
+        fits = retry.best_nodes and retry.outcome is FilterResult.FITS
+        if fits and not unattachable_nodes(pod, retry.best_nodes, freed):
+            placed = scheduler.bind(retry.pod, freed, retry.best_nodes[0])
             # The deletion is no solution if it only leaves other pods without a node.
             replacements_fit = all(
                 claims_to_give_up(deletion.pods, pod, cluster, placed, scheduler) is not None
                 for deletion in deletions
             )
             if replacements_fit:
-                return ByHand.of(keys, retry.winners, attempt, cluster)
+                return ByHand.of(keys, retry.best_nodes, attempt, cluster)
         if is_out_of_work():
             break
     return None

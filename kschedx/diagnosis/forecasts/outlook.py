@@ -92,16 +92,16 @@ def simulated_outlook(outcome: Outcome, *, has_joined: bool = False) -> Outlook 
     """
     # `outcome` is the result of the worst order of events, and `outcome.best` that of the best.
     # `waiting` counts the pods that need a node, and `placed` those that get one.
-    if outcome.not_checked or not outcome.best.placed:
+    if outcome.not_checked or not outcome.best_case.placed:
         return None
-    if outcome.best.placed < outcome.waiting:
+    if outcome.best_case.placed < outcome.waiting:
         return Outlook(Trend.ENDS_IN_PART, describe_scheduled_pods(outcome))
     if outcome.placed < outcome.waiting:
         return Outlook(Trend.MAY_END, f"depending on timing, {describe_scheduled_pods(outcome)}")
-    trend = Trend.ENDS if outcome.best.reaches_goal else Trend.ENDS_IN_PART
+    trend = Trend.ENDS if outcome.best_case.reaches_goal else Trend.ENDS_IN_PART
     if outcome.victims:
         return Outlook(trend, f"after preemption, {describe_scheduled_pods(outcome)}")
-    if has_joined and outcome.added_count == outcome.best.added_count == 1:
+    if has_joined and outcome.added_node_count == outcome.best_case.added_node_count == 1:
         return Outlook(trend, f"once the new node has started, {describe_scheduled_pods(outcome)}")
     if new_nodes_clause := describe_added_nodes(outcome):
         return Outlook(trend, f"{new_nodes_clause}, and {describe_scheduled_pods(outcome)}")
@@ -109,8 +109,8 @@ def simulated_outlook(outcome: Outcome, *, has_joined: bool = False) -> Outlook 
 
 
 def recovery_outlook(evidence: Evidence, addition: str = "") -> Outlook:
-    """Return the outlook of a workload that has a `recovery`. `addition` follows the duration."""
-    forecast = evidence.recovery
+    """Return the outlook of a workload that has a `recovery_forecast`. `addition` follows the duration."""
+    forecast = evidence.recovery_forecast
     assert forecast is not None
     outcome = forecast.outcome
     if forecast.is_rollout and outcome.stop is None:
@@ -118,8 +118,8 @@ def recovery_outlook(evidence: Evidence, addition: str = "") -> Outlook:
     else:
         all_pods = f"{both_or_all(outcome.wanted)} pods"
         clause = inflect(outcome.wanted, "its pod is Ready", f"{all_pods} are Ready")
-    if forecast.seconds is not None:
-        clause += f" in about {format_rounded(forecast.seconds)}{addition}"
+    if forecast.seconds_until_ready is not None:
+        clause += f" in about {format_rounded(forecast.seconds_until_ready)}{addition}"
     if not forecast.has_working_pod:
         clause += ", if the new pods start"
     if new_nodes := describe_added_nodes(outcome):
@@ -127,28 +127,30 @@ def recovery_outlook(evidence: Evidence, addition: str = "") -> Outlook:
     # In these cases, the answer has said what the wait is for.
     said_in = (Situation.WAITING_FOR_TERMINATING, Situation.ALREADY_PLACED)
     if not (evidence.subject or evidence.situation in said_in):
-        count = len(forecast.stopping or forecast.starting)
-        event = inflect(count, "has", "have") + (" stopped" if forecast.stopping else " started")
+        count = len(forecast.stopping_pod_keys or forecast.starting_pod_keys)
+        event = inflect(count, "has", "have") + (
+            " stopped" if forecast.stopping_pod_keys else " started"
+        )
         clause = f"once {name_awaited_pods(evidence)} {event}, {clause}" if count else clause
     return Outlook(Trend.MAY_END if outcome.assumptions else Trend.ENDS, clause)
 
 
 def recovery_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield what the `recovery_outlook` assumes; nothing if there is no such outlook."""
-    if (forecast := evidence.recovery) is None:
+    if (forecast := evidence.recovery_forecast) is None:
         return
     yield from (Row(Label.ASSUMES, text) for text in forecast.outcome.assumptions)
-    if forecast.seconds is not None:
+    if forecast.seconds_until_ready is not None:
         start = format_rounded(Timing().start_seconds)
         text = f"a pod takes its whole grace period to stop, and {start} to start"
         yield Row(Label.ASSUMES, text, is_detail=True)
 
 
 def name_awaited_pods(evidence: Evidence) -> str:
-    """Return the pods that a workload with a `recovery` waits for, such as "pod web-2"."""
-    forecast = evidence.recovery
+    """Return the pods that a workload with a `recovery_forecast` waits for, such as "pod web-2"."""
+    forecast = evidence.recovery_forecast
     assert forecast is not None
-    keys = forecast.stopping or forecast.starting
+    keys = forecast.stopping_pod_keys or forecast.starting_pod_keys
     return f"{inflect(len(keys), 'pod', 'pods')} {evidence.join_short_names(keys)}"
 
 
@@ -158,7 +160,7 @@ def default_outlook(evidence: Evidence) -> Outlook | None:
     scale_up = evidence.scale_up
     preemption = evidence.preemption
     verdict = preemption.verdict if preemption is not None else None
-    has_joined = scale_up is not None and scale_up.has_joined
+    has_joined = scale_up is not None and scale_up.has_node_registered
     if outcome is not None and (simulated := simulated_outlook(outcome, has_joined=has_joined)):
         return simulated
 
@@ -167,7 +169,7 @@ def default_outlook(evidence: Evidence) -> Outlook | None:
         return waiting_outlook("preemption has made room for it")
     if scale_up is not None and scale_up.adds:
         return waiting_outlook(f"{scale_up.autoscaler} has added a node")
-    if scale_up is not None and scale_up.retries and scale_up.obstacle is not Obstacle.QUOTA:
+    if scale_up is not None and scale_up.will_retry and scale_up.obstacle is not Obstacle.QUOTA:
         return _RETRY_OUTLOOKS.get(scale_up.obstacle)
     # The rest is about a pod that the nodes have rejected. For any other, the outlook is unknown.
     if evidence.situation not in LACKS_A_NODE - {Situation.REJECTED_BEFORE_NODES}:
@@ -206,7 +208,7 @@ def _recovering_nodes(evidence: Evidence) -> list[str]:
     """
     by_node = evidence.causes.by_node
     what_if = evidence.what_if
-    nodes = {*what_if.recoverable, *what_if.preempts_on}
+    nodes = {*what_if.recoverable_nodes, *what_if.preempts_on}
     return sorted(name for name in nodes if not any(map(is_cordon, by_node.get(name, ()))))
 
 
@@ -232,7 +234,7 @@ def _frees_enough(pods: list[PodView], lacking: Mapping[str, InsufficientResourc
     for resource, cause in lacking.items():
         if resource == PODS:
             continue  # any pod that ends frees a slot
-        if sum(pod.requests.get(resource, 0) for pod in pods) < cause.short_by():
+        if sum(pod.requests.get(resource, 0) for pod in pods) < cause.missing_amount():
             return False
     return True
 
@@ -247,7 +249,12 @@ def controller_need(evidence: Evidence, *objects: Object, certain: bool = False)
     The wait counts from the moment at which the pod and all `objects` existed.
     """
     waited = evidence.seconds_together_with(objects)
-    return Need(NeedKind.PODS, "kube-controller-manager", waited=waited, certain=certain)
+    return Need(
+        NeedKind.PODS,
+        "kube-controller-manager",
+        waited_seconds=waited,
+        is_expected_on_nodes=certain,
+    )
 
 
 def is_worth_waiting(evidence: Evidence) -> bool:

@@ -104,7 +104,11 @@ def _is_blocked_by_pods(evidence: Evidence) -> bool:
     """
     if evidence.what_if.by_hand is not None or evidence.what_if.preempts_on:
         return True
-    if (shortage := evidence.shortage) is not None and shortage.too_small and not shortage.others:
+    if (
+        (shortage := evidence.shortage) is not None
+        and shortage.are_nodes_too_small
+        and not shortage.other_rejection_groups
+    ):
         return False  # all usable nodes are too small for it, even without other workloads
     groups = (
         group
@@ -115,7 +119,7 @@ def _is_blocked_by_pods(evidence: Evidence) -> bool:
 
 
 def _preemption_row(text: str) -> Row:
-    return Row(Label.PREEMPTION, text, is_computed=True)
+    return Row(Label.PREEMPTION, text, is_from_simulation=True)
 
 
 def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
@@ -130,11 +134,11 @@ def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
 
     # With one pod of each workload, say "pods a and b" rather than "pod a and pod b".
     if len(pods) > 1 and len(keys_by_workload) == len(pods):
-        return f"pods {join_few_names([evidence.name(key) for key in pods])}"
+        return f"pods {join_few_names([evidence.relative_name(key) for key in pods])}"
     phrases = []
     for workload, pod_keys in keys_by_workload.items():
         if len(pod_keys) == 1:
-            phrases.append(f"pod {evidence.name(pod_keys[0])}")
+            phrases.append(f"pod {evidence.relative_name(pod_keys[0])}")
         else:
             phrases.append(f"{len(pod_keys)} pods of {workload}")
     return join_few_names(phrases)
@@ -183,7 +187,7 @@ def may_need_priority(evidence: Evidence) -> bool:
 
 def knows_why_not_preempting(evidence: Evidence) -> bool:
     """Return whether the replay shows why the pod evicts none of the pods that are in its way."""
-    if not evidence.replayed or evidence.placement is not None or evidence.preemption is None:
+    if not evidence.was_replayed or evidence.placement is not None or evidence.preemption is None:
         return False
     return (
         evidence.what_if.by_hand is not None
@@ -217,7 +221,7 @@ def priority_row(
     assert evidence.waiting_simulations is not None
     higher, chosen = helpful
     control_plane = evidence.waiting_simulations.control_plane
-    priority = higher.class_words if higher.priority_class else "a higher priority"
+    priority = higher.class_text if higher.priority_class else "a higher priority"
     victims = name_pods((victim.key for victim in chosen.victims), evidence)
     eviction = f"with {priority}, it would evict {victims}"
     own_workload = evidence.workload_of(evidence.pod)
@@ -252,7 +256,9 @@ def _hits_bystanders(
     chosen: PreemptionCandidate, displacement: Suspect | None, evidence: Evidence
 ) -> bool:
     """Return whether any victim belongs to a workload that did not take the pod's place."""
-    displacing_workloads = set(map(evidence.workload_of, displacement.pods if displacement else ()))
+    displacing_workloads = set(
+        map(evidence.workload_of, displacement.changed_pods if displacement else ())
+    )
     return any(
         evidence.workload_of(victim.pod) not in displacing_workloads for victim in chosen.victims
     )
@@ -329,7 +335,7 @@ def _lack_of_victims(evidence: Evidence) -> _LackOfVictims | None:
     preemption = evidence.attempt.preemption
     if preemption is None:
         return None
-    if not set(evidence.funnel.remaining_nodes).isdisjoint(preemption.still_rejected):
+    if not set(evidence.funnel.remaining_nodes).isdisjoint(preemption.still_rejecting_nodes):
         return _LackOfVictims.NOT_ENOUGH
     if not _nodes_without_victims(evidence):
         is_full = evidence.situation is Situation.FULL_NOW
@@ -338,7 +344,7 @@ def _lack_of_victims(evidence: Evidence) -> _LackOfVictims | None:
     # If the input hides the priorities of pods, only the real scheduler's message can confirm that
     # none is lower.
     is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_fields_in(Pod)
-    if is_assumed and "No preemption victims" not in evidence.agreement.recorded:
+    if is_assumed and "No preemption victims" not in evidence.message_agreement.recorded:
         return None
     return _LackOfVictims.NONE_LOWER
 
@@ -349,7 +355,7 @@ def _nodes_without_victims(evidence: Evidence) -> list[str]:
     if preemption is None:
         return []
     usable_nodes = set(evidence.funnel.remaining_nodes)
-    return [node for node in preemption.no_victims if node in usable_nodes]
+    return [node for node in preemption.nodes_without_victims if node in usable_nodes]
 
 
 def why_not_preempted(by_hand: ByHand, evidence: Evidence) -> str:

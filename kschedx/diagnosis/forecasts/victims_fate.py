@@ -47,7 +47,7 @@ def fate_of_victims(
     The replacements are scheduled once `pod` has that node, and all terminating pods are gone.
     """
     victims = [victim.pod for victim in chosen.victims]
-    has_unknown_fields = bool(cluster.snapshot.unknown)
+    has_unknown_fields = bool(cluster.snapshot.unknown_fields)
     if has_unknown_fields or len(victims) > _MAX_VICTIMS:
         return VictimsFate(Fate.UNKNOWN)
     if bare_pod_count := sum(owner_of(victim.metadata) is None for victim in victims):
@@ -59,10 +59,10 @@ def fate_of_victims(
         replacement, cluster = cluster.with_replacement(victim)
         attempt = control_plane.scheduler_for(victim).attempt(replacement, cluster)
         # The scheduler skips the replacement, fails, or has a plugin that kschedx does not model.
-        if attempt.held or attempt.error or attempt.may_reject:
+        if attempt.pre_enqueue_rejection or attempt.error or attempt.unmodelled_filters:
             return VictimsFate(Fate.UNKNOWN)
-        if attempt.winners:
-            cluster = cluster.with_pod_on(replacement, attempt.winners[0])
+        if attempt.best_nodes:
+            cluster = cluster.with_pod_on(replacement, attempt.best_nodes[0])
             fates.append(Fate.FITS)
         else:
             fates.append(Fate.PREEMPTS if chosen_preemption(attempt) else Fate.NO_NODE)

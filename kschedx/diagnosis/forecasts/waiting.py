@@ -87,7 +87,7 @@ class WaitingSimulations:
         from kschedx.replay.simulate.waiting_forecast import forecast_waiting
 
         snapshot = self.cluster.snapshot
-        if owner in self._forecast_by_owner or snapshot.unknown or snapshot.lacks_pods:
+        if owner in self._forecast_by_owner or snapshot.unknown_fields or snapshot.lacks_pods:
             return self._forecast_by_owner.get(owner)
         self._forecast_by_owner[owner] = None
         before = self.control_plane.initial_state(snapshot)
@@ -129,7 +129,7 @@ class WaitingSimulations:
         """
         if (world := self._shared_simulation) is None:
             return None
-        return replace(self.experiment(pod), group=group).outcome_in(world)
+        return replace(self.experiment(pod), pending_pod_keys=group).outcome_in(world)
 
     @cached_property
     def _shared_simulation(self) -> World | None:

@@ -51,9 +51,9 @@ class RecentChange(Record):
     code: ChangeCode
     object: ObjectName
     """The changed object; the first, if several nodes were changed alike."""
-    who: Hidden[str]
+    subject_text: Hidden[str]
     """The subject of `message`, such as "Deployment ops/crawler"."""
-    what: Hidden[str]
+    action_text: Hidden[str]
     """The rest of `message`, such as "grew from 3 to 8 replicas"."""
     time: str | None = None
     """When it was made; null unless that is certain."""
@@ -63,7 +63,7 @@ class RecentChange(Record):
     """All nodes that were changed alike, or the node on which a place was taken."""
     suffices: bool = False
     """Whether the pod would be admitted, or fit, without this change alone."""
-    age: Hidden[str] = ""
+    age_text: Hidden[str] = ""
     """Words such as "about 5h ago"."""
     autoscaler: str = ""
     """For a growth, the autoscaler of pods behind it, with its measure and target; or empty."""
@@ -71,7 +71,7 @@ class RecentChange(Record):
     @published
     def message(self) -> str:
         """The change as a clause, such as "Deployment ops/crawler grew from 3 to 8 replicas"."""
-        return f"{self.who} {self.what}"
+        return f"{self.subject_text} {self.action_text}"
 
     def with_time(self, time: str | None, calendar: Calendar) -> Self:
         """Return a copy with this time and its age in words; unchanged if the age is unknown.
@@ -81,37 +81,39 @@ class RecentChange(Record):
         seconds = age_of(time, calendar)
         if seconds is None:
             return self
-        # Unless the current time is `known`, it is an estimate, and `seconds` a lower bound.
-        if calendar.known or seconds >= _MIN_ESTIMATED_SECONDS:
-            return replace(self, time=time, age=f"about {format_nearest(seconds)} ago")
+        # Unless the current time is `has_known_start`, it is an estimate, and `seconds` a lower bound.
+        if calendar.has_known_start or seconds >= _MIN_ESTIMATED_SECONDS:
+            return replace(self, time=time, age_text=f"about {format_nearest(seconds)} ago")
         age = f"at least {format_roughly(seconds)} ago" if seconds >= _MINUTE else ""
-        return replace(self, time=time, age=age)
+        return replace(self, time=time, age_text=age)
 
     @property
     def clause(self) -> str:
         """The `message`, followed by the age if that is known."""
-        return ", ".join(filter(None, (self.message, self.age)))
+        return ", ".join(filter(None, (self.message, self.age_text)))
 
 
 class Suspect(Record):
     """A recent change that may be to blame, with what is needed to undo it."""
 
     change: RecentChange
-    added: tuple[Object, ...] = ()
+    added_objects: tuple[Object, ...] = ()
     """The objects that would not be there without the change, such as new pods."""
-    earlier: tuple[Object, ...] = ()
+    earlier_objects: tuple[Object, ...] = ()
     """The objects that the change has modified, as they were before."""
-    revision: Revision | None = None
+    earlier_revision: Revision | None = None
     """The earlier revision if a pod template has changed; otherwise None."""
-    replicas: int | None = None
+    earlier_replicas: int | None = None
     """The earlier number of replicas, if a workload is new or has grown."""
-    is_own: bool = False
+    is_own_workload: bool = False
     """Whether the changed object is the very workload that is being explained."""
 
     @property
-    def pods(self) -> list[Pod]:
+    def changed_pods(self) -> list[Pod]:
         """The pods that the change has added or modified."""
-        return [item for item in (*self.added, *self.earlier) if isinstance(item, Pod)]
+        return [
+            item for item in (*self.added_objects, *self.earlier_objects) if isinstance(item, Pod)
+        ]
 
     @property
     def is_node_change(self) -> bool:
@@ -130,6 +132,6 @@ def format_in_one_unit(resource: str, *quantities: Quantity) -> list[str]:
     amounts = [unbounded_amount(resource, quantity) for quantity in quantities]
     first, *others = amounts
     unit = Unit.of(resource, first, others)
-    texts = [unit.number(amount) for amount in amounts]
+    texts = [unit.format_number(amount) for amount in amounts]
     are_distinct = len(set(texts)) == len(texts)  # rounding may make two amounts look equal
     return texts if are_distinct else format_amounts(resource, *amounts)

@@ -77,27 +77,27 @@ class Culprit(Record):
         return self._with_displacement[0] if len(changed_objects) == 1 else None
 
     @property
-    def causes(self) -> tuple[Suspect, ...]:
+    def suspects_or_displacement(self) -> tuple[Suspect, ...]:
         """The `suspects`, or the displacement if there are no suspects."""
         return self.suspects or self._with_displacement
 
     @property
     def undo_alternatives(self) -> list[tuple[Suspect, ...]]:
         """The alternative sets of changes to undo. Undoing all changes of any one set is enough."""
-        if all(suspect.change.suffices for suspect in self.causes):
-            return [(suspect,) for suspect in self.causes]
-        return [self.causes]
+        if all(suspect.change.suffices for suspect in self.suspects_or_displacement):
+            return [(suspect,) for suspect in self.suspects_or_displacement]
+        return [self.suspects_or_displacement]
 
     @property
-    def is_own(self) -> bool:
+    def includes_own_workload(self) -> bool:
         """Whether a change of the workload itself is among the `suspects`."""
-        return any(suspect.is_own for suspect in self.suspects)
+        return any(suspect.is_own_workload for suspect in self.suspects)
 
     @property
     def is_own_revision(self) -> bool:
         """Whether the problem would not exist without the last change of the pod's template."""
         return any(
-            suspect.is_own and suspect.revision and suspect.change.suffices
+            suspect.is_own_workload and suspect.earlier_revision and suspect.change.suffices
             for suspect in self.suspects
         )
 
@@ -110,9 +110,9 @@ class Culprit(Record):
         if is_preemption or evidence.shortage is None:
             return
         suspect = self.sole_suspect
-        if suspect is None or suspect.is_node_change or not suspect.pods:
+        if suspect is None or suspect.is_node_change or not suspect.changed_pods:
             return
-        other = suspect.pods[0]
+        other = suspect.changed_pods[0]
         if not is_one_per_node(other) and (clause := describe_outranking(other, evidence.pod)):
             yield Row(Label.WHY, f"{evidence.workload_of(other)} {clause}")
 
@@ -120,7 +120,7 @@ class Culprit(Record):
         clauses = [change.clause for change in self.changes]
         if self.displacement and self.suspects:
             # Both are about the same workload, so they share a row.
-            clauses = [f"{clauses[0]}. It {self.displacement.change.what}"]
+            clauses = [f"{clauses[0]}. It {self.displacement.change.action_text}"]
         # `inflect` chooses its first word for a count of 1, which here means two changes in all.
         others = len(self.suspects) - 1
         if self.result and len(self.suspects) <= 1:
@@ -133,7 +133,7 @@ class Culprit(Record):
         # There may be one clause more than changes, for the result, or fewer, for a shared row.
         for text, change in zip_longest(clauses, self.changes):
             if text:
-                rows.append(Row(Label.CHANGED, text, is_computed=bool(self.result)))
+                rows.append(Row(Label.CHANGED, text, is_from_simulation=bool(self.result)))
             if change and change.autoscaler:
                 rows.append(Row(Label.CHANGED, change.autoscaler))
         return tuple(rows)
@@ -205,7 +205,7 @@ def _search_culprit(
         # A change that frees room for one pod does not explain why the other pods wait.
         falls_short = blamed and isinstance(trial, FitTrial) and not trial.places_all(blamed)
         if not blamed or falls_short or _came_long_before(blamed, growth):
-            own_growth = replace(growth, is_own=True).with_change(suffices=True)
+            own_growth = replace(growth, is_own_workload=True).with_change(suffices=True)
             return Culprit((own_growth,), "it has all its pods")
 
     result = _POD_FITS if isinstance(trial, FitTrial) else "the pod is admitted"
@@ -216,10 +216,10 @@ def _explain_displacement(
     displacement: Suspect, trial: UndoTrial, workloads: WorkloadChanges
 ) -> Culprit | None:
     """Return the change that has brought all of the displacing pods; None if none is to blame."""
-    displacing_keys = {pod.key for pod in displacement.pods}
+    displacing_keys = {pod.key for pod in displacement.changed_pods}
     explanations = []
-    for suspect in workloads.changes_behind(displacement.pods, trial.workload):
-        if displacing_keys.issubset(pod.key for pod in suspect.pods):
+    for suspect in workloads.changes_behind(displacement.changed_pods, trial.workload):
+        if displacing_keys.issubset(pod.key for pod in suspect.changed_pods):
             explanations.append(suspect)
             break
     grown_daemons = tuple(_grown_daemons(explanations, trial.evidence.cluster))
@@ -236,8 +236,8 @@ def _own_change_long_after(
 
     That is so if it made the pods larger, more than a day after those changes.
     """
-    own_change = next((suspect for suspect in suspects if suspect.is_own), None)
-    others = [suspect for suspect in blamed if not suspect.is_own]
+    own_change = next((suspect for suspect in suspects if suspect.is_own_workload), None)
+    others = [suspect for suspect in blamed if not suspect.is_own_workload]
     if own_change is None or not others or not trial.has_raised_request(own_change):
         return None
     return own_change if _came_long_before(others, own_change) else None
@@ -250,7 +250,9 @@ def _came_long_before(others: Sequence[Suspect], own_change: Suspect) -> bool:
     the pod would fit without them.
     """
     for other in others:
-        is_of_other_workload = bool(other.pods) and not (other.is_node_change or other.is_own)
+        is_of_other_workload = bool(other.changed_pods) and not (
+            other.is_node_change or other.is_own_workload
+        )
         # The gap is NaN if a time is not known, and the comparison below is then false.
         gap = seconds_between(other.change.time, own_change.change.time)
         if not (is_of_other_workload and gap > _HARMLESS_FOR_SECONDS):
@@ -261,9 +263,9 @@ def _came_long_before(others: Sequence[Suspect], own_change: Suspect) -> bool:
 def _grown_daemons(suspects: Sequence[Suspect], cluster: ClusterView) -> Iterator[Suspect]:
     """Yield the changes that have made a DaemonSet's pods larger, reworded to give both sizes."""
     for suspect in suspects:
-        if suspect.added:  # the change has added pods, and not only modified existing ones
+        if suspect.added_objects:  # the change has added pods, and not only modified existing ones
             continue
-        earlier_pod = suspect.pods[0]
+        earlier_pod = suspect.changed_pods[0]
         if not is_one_per_node(earlier_pod):
             continue
         old_requests = cluster.view(earlier_pod).requests
@@ -275,7 +277,7 @@ def _grown_daemons(suspects: Sequence[Suspect], cluster: ClusterView) -> Iterato
                 before, now = format_amounts(resource, old_amount, new_requests[resource])
                 increases.append(f"from {before} to {now} {resource}")
         if increases:
-            yield suspect.with_change(what=f"grew {join_all(increases)} per pod")
+            yield suspect.with_change(action_text=f"grew {join_all(increases)} per pod")
 
 
 def _collect_suspects(trial: UndoTrial, workloads: WorkloadChanges) -> Iterator[Suspect]:
@@ -293,7 +295,7 @@ def _collect_suspects(trial: UndoTrial, workloads: WorkloadChanges) -> Iterator[
         # Pod Security has become stricter only if it refuses even the template that used to work.
         refusals = trial.refusals([own_change] if own_change else ())
         if any(isinstance(refusal, SecurityRefusal) for refusal in refusals):
-            yield from limits.stricter_security()
+            yield from limits.pod_security_suspects()
         # Other pods of the namespace may have used up a quota.
         pods = pods_in_namespace(evidence.snapshot, workload.namespace)
         yield from workloads.changes_behind(pods, workload)
@@ -318,7 +320,7 @@ def _is_up_to_autoscaler(evidence: Evidence) -> bool:
     if scale_up is None or evidence.shortage is None:
         return False
     is_scaled = any(pool.autoscaler for pool in evidence.target_pools.pools)
-    return is_scaled or scale_up.obstacle is not None or bool(scale_up.retries)
+    return is_scaled or scale_up.obstacle is not None or bool(scale_up.will_retry)
 
 
 def _lacks_only_added_pods(growth: Suspect, trial: UndoTrial) -> bool:
@@ -326,7 +328,7 @@ def _lacks_only_added_pods(growth: Suspect, trial: UndoTrial) -> bool:
     snapshot = trial.evidence.snapshot
     pods = active_pods(pods_of(snapshot, trial.workload))
     placed = sum(bool(pod.spec.node_name) for pod in pods)
-    return 0 < (growth.replicas or 0) <= placed and not outdated_pod_keys(
+    return 0 < (growth.earlier_replicas or 0) <= placed and not outdated_pod_keys(
         trial.workload, pods, snapshot
     )
 

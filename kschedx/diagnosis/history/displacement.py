@@ -57,13 +57,15 @@ def _make_suspect(code: ChangeCode, pods: Sequence[Pod], what: str, evidence: Ev
     kind, name = workload_kind_and_name(pods[0], evidence.snapshot)
     workload = ObjectName(Pod.kind_name if kind == BARE_POD else kind, pods[0].namespace, name)
     nodes = tuple(sorted({pod.spec.node_name for pod in pods} - {""}))
-    return Suspect(RecentChange(code, workload, who, what, nodes=nodes), added=tuple(pods))
+    return Suspect(RecentChange(code, workload, who, what, nodes=nodes), added_objects=tuple(pods))
 
 
 def _find_preemption(evidence: Evidence) -> Suspect | None:
     """Return the preemption of the pod's predecessor, if events show it and a preemptor exists."""
     preemptions = Preemptions.of(evidence)
-    if preemptions is None or not (preemptions.include_predecessor and preemptions.preemptors):
+    if preemptions is None or not (
+        preemptions.has_preempted_predecessor and preemptions.preemptors
+    ):
         return None
     victims = format_count(len(preemptions.events), "pod")
     what = f"preempted {victims} of this workload{preemptions.priority_class_phrase}"
@@ -75,8 +77,8 @@ def _find_preemption(evidence: Evidence) -> Suspect | None:
 def _find_taken_place(evidence: Evidence) -> Suspect | None:
     """Return the pods that got a node just as the pod was replaced, if it fits without them."""
     cluster = evidence.cluster
-    # The pod must lack room, with no new node in sight. The test needs the function `replay_in`.
-    if evidence.shortage is None or evidence.replay_in is None or evidence.gets_new_node:
+    # The pod must lack room, with no new node in sight. The test needs the function `replay_in_cluster`.
+    if evidence.shortage is None or evidence.replay_in_cluster is None or evidence.gets_new_node:
         return None
     window = _time_of_replacement(evidence)
     if window is None:
@@ -117,9 +119,9 @@ def _newcomers_by_node(
 
 def _fits_without(pods: Iterable[Pod], node: str, evidence: Evidence) -> bool:
     """Return whether the Pending pod would fit the node if these pods were gone."""
-    assert evidence.replay_in is not None
+    assert evidence.replay_in_cluster is not None
     cluster = evidence.cluster.without_pods(pod.key for pod in pods)
-    return node in evidence.replay_in(evidence.pod, cluster).attempt.feasible
+    return node in evidence.replay_in_cluster(evidence.pod, cluster).attempt.feasible_nodes
 
 
 def _pods_in_the_way(pods: Sequence[Pod], node: str, evidence: Evidence) -> Sequence[Pod]:
@@ -168,9 +170,13 @@ def _time_of_replacement(evidence: Evidence) -> tuple[str, str] | None:
 def _is_created_by_rollout(pod: Pod, workload: Rollable, evidence: Evidence) -> bool:
     """Return whether the pod was created by an unfinished rollout, and not by a scale-up."""
     period = Period.of(workload, evidence.cluster)
-    if period is None or period.revision is None or is_of_revision(pod, period.revision):
+    if (
+        period is None
+        or period.last_working_revision is None
+        or is_of_revision(pod, period.last_working_revision)
+    ):
         return False
-    growth = ScalingHistory(workload, evidence.snapshot).growth()
+    growth = ScalingHistory(workload, evidence.snapshot).last_growth()
     seconds_since_scale_up = (
         seconds_between(growth.at, pod.metadata.creation_timestamp) if growth else math.inf
     )

@@ -54,7 +54,9 @@ class LimitChanges(Record):
             created = item.metadata.creation_timestamp
             if self.period.includes(created):
                 change = self._undated_change(ChangeCode.CREATED, item, "was created")
-                yield Suspect(change.with_time(created, self.cluster.calendar), added=(item,))
+                yield Suspect(
+                    change.with_time(created, self.cluster.calendar), added_objects=(item,)
+                )
             elif isinstance(item, ResourceQuota):
                 yield from self._quota_suspects(item)
             elif isinstance(item, LimitRange):
@@ -66,16 +68,16 @@ class LimitChanges(Record):
         Nothing records a deletion. But the object existed if the last working revision names it.
         """
         kind = KINDS_BY_REFUSAL_CODE.get(refusal.code)
-        revision = self.period.revision
+        revision = self.period.last_working_revision
         if kind is None or revision is None:
             return
         used = names_by_refusal_code(revision.template.spec, revision, self.cluster.snapshot)
-        if used.get(refusal.code) == refusal.name:
+        if used.get(refusal.code) == refusal.object_name:
             namespace = self.workload.namespace if kind is ServiceAccount else ""
-            item = kind(metadata=ObjectMeta(name=refusal.name, namespace=namespace))
+            item = kind(metadata=ObjectMeta(name=refusal.object_name, namespace=namespace))
             what = "was deleted since the workload last worked"
             change = self._undated_change(ChangeCode.LIMIT_CHANGED, item, what)
-            yield Suspect(change, earlier=(item,))
+            yield Suspect(change, earlier_objects=(item,))
 
     def _undated_change(self, code: ChangeCode, item: Object, what: str) -> RecentChange:
         who = object_name(item, self.workload.namespace)
@@ -129,7 +131,7 @@ class LimitChanges(Record):
         else:
             return
         as_it_was = replace(quota, spec=replace(quota.spec, hard=earlier_hard))
-        yield Suspect(self._limit_change(quota, what), earlier=(as_it_was,))
+        yield Suspect(self._limit_change(quota, what), earlier_objects=(as_it_was,))
 
     def _limit_range_suspects(self, limit_range: LimitRange) -> Iterator[Suspect]:
         """Yield the last change of a LimitRange, if the workload has a Ready pod from before it.
@@ -146,10 +148,12 @@ class LimitChanges(Record):
                     "Container", default=resources.limits, default_request=resources.requests
                 )
                 as_it_was = replace(limit_range, spec=LimitRangeSpec((defaults,)))
-                yield Suspect(self._limit_change(limit_range, "was changed"), earlier=(as_it_was,))
+                yield Suspect(
+                    self._limit_change(limit_range, "was changed"), earlier_objects=(as_it_was,)
+                )
                 return
 
-    def stricter_security(self) -> Iterator[Suspect]:
+    def pod_security_suspects(self) -> Iterator[Suspect]:
         """Yield the change with which the namespace began to enforce its level of Pod Security.
 
         Call this only if Pod Security refuses a template that used to work. That proves a change,
@@ -165,4 +169,4 @@ class LimitChanges(Record):
             labels = {key: value for key, value in namespace.labels.items() if key != ENFORCE_LABEL}
             as_it_was = replace(namespace, metadata=replace(namespace.metadata, labels=labels))
             what = f"began to enforce the Pod Security level {namespace.labels[ENFORCE_LABEL]}"
-            yield Suspect(self._limit_change(namespace, what), earlier=(as_it_was,))
+            yield Suspect(self._limit_change(namespace, what), earlier_objects=(as_it_was,))

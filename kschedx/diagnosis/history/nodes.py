@@ -69,11 +69,11 @@ class NodeChanges(Record, dict=True):
     def _rejecting_nodes(self) -> Iterator[NodeView]:
         """Yield the nodes that reject the pod for their labels, their taints or their state."""
         nodes = self.evidence.cluster.nodes
-        for group in self.evidence.attempt.grouped.alike:
-            stages = set(map(stage_of, group.example.causes))
+        for group in self.evidence.attempt.grouped_traces.alike:
+            stages = set(map(stage_of, group.first_trace.causes))
             if stages & _STAGES_OF_NODE_STATE:
                 # `group.causes` is keyed by the names of the group's nodes.
-                yield from (nodes[name] for name in group.causes)
+                yield from (nodes[name] for name in group.causes_by_node)
 
     def _changes_of(self, view: NodeView) -> Iterator[_NodeChange]:
         yield from self._failures(view.node)
@@ -102,7 +102,7 @@ class NodeChanges(Record, dict=True):
 
         # Give a time only if it is known for every node, and all ages read the same.
         writes = [node_change.write for node_change in changes if node_change.write]
-        ages = {change.with_time(write.time, cluster.calendar).age for write in writes}
+        ages = {change.with_time(write.time, cluster.calendar).age_text for write in writes}
         if len(writes) == len(changes) and len(ages) == 1:
             change = change.with_time(max(write.time for write in writes), cluster.calendar)
             managers = {write.manager for write in writes}
@@ -115,7 +115,9 @@ class NodeChanges(Record, dict=True):
             for name in names:
                 stuck_pods.extend(view.pod for view in cluster.nodes[name].pods if view.terminating)
         earlier = tuple(node_change.earlier for node_change in changes)
-        return Suspect(replace(change, nodes=names), added=tuple(stuck_pods), earlier=earlier)
+        return Suspect(
+            replace(change, nodes=names), added_objects=tuple(stuck_pods), earlier_objects=earlier
+        )
 
     def _failures(self, node: Node) -> Iterator[_NodeChange]:
         """Yield the change if the node became unhealthy in the period, for example unreachable."""
@@ -240,7 +242,7 @@ def _was_scheduled(pod: Pod) -> bool:
 def _selected_labels(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
     """Yield each key and value that the pod's selector, affinity or volumes ask of its node."""
     yield from pod.spec.node_selector.items()
-    selectors = [pod.spec.required_nodes]
+    selectors = [pod.spec.required_node_affinity]
     for _, volume in bound_volumes(pod, snapshot):
         if volume.spec.node_affinity:
             selectors.append(volume.spec.node_affinity.required)

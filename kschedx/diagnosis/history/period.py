@@ -53,7 +53,7 @@ class Period(Record):
 
     start: str
     """The timestamp after which a change can be to blame."""
-    revision: Revision | None
+    last_working_revision: Revision | None
     """The last revision that has worked; None if the revisions were not read."""
     worked_since: str
     """When `revision` was created; without revisions, when the oldest Ready pod was created."""
@@ -91,7 +91,9 @@ class Period(Record):
             return None
         setup_seconds = min(age // _SETUP_SHARE, _SETUP_SECONDS)
         length = min(age - setup_seconds, MAX_AGE_SECONDS)
-        return cls(start=calendar.timestamp(-length), revision=revision, worked_since=since)
+        return cls(
+            start=calendar.timestamp(-length), last_working_revision=revision, worked_since=since
+        )
 
     def includes(self, time: str | None) -> bool:
         """Return whether a timestamp lies in the period. False for an unknown time."""
@@ -110,7 +112,7 @@ class Period(Record):
 def shows_history(evidence: Evidence) -> bool:
     """Return whether the snapshot is complete and unedited enough to show past changes."""
     snapshot = evidence.snapshot
-    return not (snapshot.lacks_history or snapshot.unknown or snapshot.has_what_if_changes)
+    return not (snapshot.lacks_history or snapshot.unknown_fields or snapshot.has_what_if_changes)
 
 
 def runs_as_revisions(workload: Workload, snapshot: Snapshot) -> list[Revision]:

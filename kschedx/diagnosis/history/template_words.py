@@ -69,8 +69,8 @@ def describe_part(
         return f".{side}." in each.path, each.path.startswith(path[1]), is_rule
 
     main = max(changes, key=rank)
-    old = change.item_without([part]).template
-    return main.path, _describe_change(main, old, change.item.template)
+    old = change.workload_without([part]).template
+    return main.path, _describe_change(main, old, change.workload.template)
 
 
 def _added_item(part: TemplatePart, change: TemplateChange) -> str:

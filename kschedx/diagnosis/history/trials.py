@@ -74,9 +74,9 @@ def cluster_without(
     added_keys: dict[type[Object], set[str]] = {}
     earlier_objects: dict[tuple[type[Object], str], Object] = {}
     for suspect in suspects:
-        for item in suspect.added:
+        for item in suspect.added_objects:
             added_keys.setdefault(type(item), set()).add(key_of(item))
-        for item in suspect.earlier:
+        for item in suspect.earlier_objects:
             identity = type(item), key_of(item)
             other_version = earlier_objects.get(identity)
             if isinstance(item, Node) and isinstance(other_version, Node):
@@ -107,8 +107,8 @@ def next_pod_refusals(
 def _own_earlier_revision(suspects: Sequence[Suspect]) -> Revision | None:
     """Return the workload's earlier revision, if a change of its own template is a suspect."""
     for suspect in suspects:
-        if suspect.is_own and suspect.revision:
-            return suspect.revision
+        if suspect.is_own_workload and suspect.earlier_revision:
+            return suspect.earlier_revision
     return None
 
 
@@ -138,7 +138,7 @@ class FitTrial(UndoTrial, kw_only=True):
         """Return the nodes that the pod would fit without these changes."""
         cluster = cluster_without(self.evidence.cluster, suspects)
         view = cluster.view(self._earlier_pod(suspects, cluster))
-        return self.scheduler.attempt(view, cluster, dry_runs=False).feasible
+        return self.scheduler.attempt(view, cluster, dry_runs=False).feasible_nodes
 
     def places_all(self, suspects: Sequence[Suspect]) -> bool:
         """Return whether all Pending pods of the workload would get nodes without these changes."""
@@ -166,19 +166,19 @@ class FitTrial(UndoTrial, kw_only=True):
 
         A pod can then be in the way only on its own node.
         """
-        groups = self.evidence.attempt.grouped.alike
-        causes = (cause for group in groups for cause in group.example.causes)
+        groups = self.evidence.attempt.grouped_traces.alike
+        causes = (cause for group in groups for cause in group.first_trace.causes)
         return all(stage_of(cause) is not FunnelStage.NEIGHBOURS for cause in causes)
 
     def may_suffice(self, suspect: Suspect) -> bool:
-        if not (self._lacks_only_room and suspect.pods) or suspect.is_node_change:
+        if not (self._lacks_only_room and suspect.changed_pods) or suspect.is_node_change:
             return True
         # At best, undoing the change removes its pods. Check whether that frees enough on one node.
-        keys = {pod.key for pod in suspect.pods}
-        node_names = {pod.spec.node_name for pod in suspect.pods} & self._usable_nodes
+        keys = {pod.key for pod in suspect.changed_pods}
+        node_names = {pod.spec.node_name for pod in suspect.changed_pods} & self._usable_nodes
         for name in node_names:
             node = self.evidence.cluster.nodes[name]
-            freed_node = node.without(pod for pod in node.pods if pod.key in keys)
+            freed_node = node.without_pods(pod for pod in node.pods if pod.key in keys)
             if freed_node.has_room_for(self.evidence.attempt.pod):
                 return True
         return False

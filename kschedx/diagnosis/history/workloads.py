@@ -108,12 +108,12 @@ class WorkloadChanges(Record):
     def _creation_suspect(self, item: Object) -> Suspect:
         time = item.metadata.creation_timestamp
         change = self._change(ChangeCode.CREATED, item, "was created", time)
-        return Suspect(change, tuple(self._pods(item)), replicas=0)
+        return Suspect(change, tuple(self._pods(item)), earlier_replicas=0)
 
     def growth(self, workload: Workload) -> Suspect | None:
         """Return the rise in the workload's replicas within the period; None if there was none."""
         history = self.cluster.cached_for_pods(_scaling_history_of, Owner.of(workload))
-        growth = history.growth(self.period.start) if history else None
+        growth = history.last_growth(self.period.start) if history else None
         if growth is None:
             return None
         from_count = f" from {growth.before}" if growth.is_count_certain else ""
@@ -122,7 +122,9 @@ class WorkloadChanges(Record):
         pods = sorted(self._pods(workload), key=lambda pod: _seniority(pod, workload))
         change = self._change(ChangeCode.SCALED_UP, workload, what, time)
         change = replace(change, autoscaler=self._autoscaler_behind(growth, workload))
-        return Suspect(change, added=tuple(pods[growth.before :]), replicas=growth.before)
+        return Suspect(
+            change, added_objects=tuple(pods[growth.before :]), earlier_replicas=growth.before
+        )
 
     def _autoscaler_behind(self, growth: ReplicaGrowth, workload: Workload) -> str:
         """Return a clause on the pod autoscaler that has set the replicas; empty if none has."""
@@ -149,7 +151,7 @@ class WorkloadChanges(Record):
         The result does not say what has changed.
         """
         snapshot = self.cluster.snapshot
-        earlier = self.period.revision
+        earlier = self.period.last_working_revision
         # For a Job of a CronJob, these are the Job itself and the last one that succeeded.
         runs = runs_as_revisions(workload, snapshot)
         revisions = runs or revisions_of(workload, snapshot)
@@ -161,7 +163,7 @@ class WorkloadChanges(Record):
         if runs and (cron_job := owner_of(workload.metadata)):
             # It is the CronJob's template that has changed.
             who = name_owner(cron_job, self.namespace)
-            return replace(recent, object=ObjectName(*cron_job), who=who)
+            return replace(recent, object=ObjectName(*cron_job), subject_text=who)
         return recent
 
     def own_template_change(
@@ -172,7 +174,7 @@ class WorkloadChanges(Record):
         `blamed` describes the part of it that causes the obstacle; it is empty if that is unknown.
         """
         snapshot = self.cluster.snapshot
-        earlier = self.period.revision
+        earlier = self.period.last_working_revision
         recent = self.own_rollout(workload)
         if earlier is None or recent is None:
             return None
@@ -187,7 +189,9 @@ class WorkloadChanges(Record):
         if not (blamed or changes):
             return None
         what = blamed or describe_changes(likeliest_change(changes, evidence), changes, old, new)
-        return Suspect(replace(recent, what=what), revision=earlier, is_own=True)
+        return Suspect(
+            replace(recent, action_text=what), earlier_revision=earlier, is_own_workload=True
+        )
 
     def _changes_security(self, earlier: Revision, workload: Workload, evidence: Evidence) -> bool:
         """Return whether the workload is refused, and has changed what Pod Security reads.
@@ -213,7 +217,7 @@ class WorkloadChanges(Record):
                 what = describe_changes(max(changes, key=is_request_change), changes, old, new)
                 time = _time_of_rollout(newer, older)
                 recent = self._change(ChangeCode.TEMPLATE_CHANGED, workload, what, time)
-                suspect = Suspect(recent, revision=older)
+                suspect = Suspect(recent, earlier_revision=older)
                 return self._with_affected_pods(suspect, workload, _creation_time(newer), old, new)
         return None
 
@@ -260,7 +264,7 @@ class WorkloadChanges(Record):
                 added.append(pod)
             else:
                 earlier.append(_with_earlier_fields(pod, old, new))
-        return replace(suspect, added=tuple(added), earlier=tuple(earlier))
+        return replace(suspect, added_objects=tuple(added), earlier_objects=tuple(earlier))
 
 
 def _scaling_history_of(cluster: ClusterView, owner: Owner) -> ScalingHistory | None:

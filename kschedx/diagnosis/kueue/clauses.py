@@ -48,7 +48,7 @@ _INACTIVITY_PHRASES: Final = {
 def workloads_read(snapshot: Snapshot) -> bool:
     """Return whether the snapshot has objects of Kueue, and Kueue's Workloads were read."""
     kinds = KueueWorkload, ClusterQueue, LocalQueue
-    return any(snapshot.objects.get(kind) for kind in kinds) and snapshot.read(KueueWorkload)
+    return any(snapshot.objects.get(kind) for kind in kinds) and snapshot.was_read(KueueWorkload)
 
 
 def quote(message: str) -> str:
@@ -69,7 +69,11 @@ def describe_gap(part: results.UncheckedPart, evidence: AdmissionEvidence | None
     """
     subject = part.subject
     if part.gap is KueueGap.BLOCK_ADMISSION:
-        subject = evidence.name(subject) if evidence and subject else "each admitted workload"
+        subject = (
+            evidence.describe_workload(subject)
+            if evidence and subject
+            else "each admitted workload"
+        )
     elif subject == "LocalQueue" and evidence:  # the subject is a kind that was not read
         return (
             f"LocalQueue {evidence.workload.spec.queue_name} is unknown, "
@@ -103,14 +107,16 @@ def describe_shortfall(evidence: AdmissionEvidence) -> str:
     The Workload must lack quota. The clause is about its scarcest resource.
     """
     shortfall = evidence.shortfalls[0]
-    unit = evidence.unit(shortfall)
-    # `earlier` is what the Workload's earlier pod sets take of the same quota.
-    amount = unit.amount(shortfall.earlier + shortfall.request, needed=True)
+    unit = evidence.display_unit(shortfall)
+    # `earlier_pod_sets_request` is what the Workload's earlier pod sets take of the same quota.
+    amount = unit.format_with_noun(
+        shortfall.earlier_pod_sets_request + shortfall.request, needed=True
+    )
     needs = f"it needs {amount} of flavor {shortfall.flavor}"
     if isinstance(shortfall, AboveMaximum):
-        return f"{needs}, and the most is {unit.number(shortfall.maximum)}"
+        return f"{needs}, and the most is {unit.format_number(shortfall.maximum)}"
     if not shortfall.free:
         return f"{needs}, and all of that quota is in use"
-    free = unit.number(shortfall.free)
+    free = unit.format_number(shortfall.free)
     verb = "is" if free == "1" else "are"
     return f"{needs}, and only {free} {verb} free"

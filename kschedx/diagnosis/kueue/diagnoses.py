@@ -6,9 +6,9 @@ has granted quota already. A class then words the answer: a `reason` for the hea
 `rows`, and an `outlook` on what happens if nobody acts. `ADMISSION_DIAGNOSES` is at the end of the
 file.
 
-In the evidence, `waits` means that the Workload has no quota even after kschedx's computation.
-`pending` is about a pod that Kueue has released and that has no node, and `shortfalls` is the quota
-that the Workload lacks. The verdict's `behind` is the key of the Workload that it waits behind.
+In the evidence, `waits_for_quota` means that the Workload has no quota even after kschedx's computation.
+`pending_pod_evidence` is about a pod that Kueue has released and that has no node, and `shortfalls` is the quota
+that the Workload lacks. The verdict's `blocking_workload_key` is the key of the Workload that it waits behind.
 """
 
 from collections.abc import Iterable, Iterator
@@ -70,14 +70,21 @@ class AdmittedWithoutNodes(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         verdict = evidence.verdict
-        return cls() if evidence.pending and verdict.had_quota and not verdict.eviction else None
+        return (
+            cls()
+            if evidence.pending_pod_evidence and verdict.had_quota and not verdict.eviction
+            else None
+        )
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        assert evidence.pending is not None
-        return no_node_reason(evidence.pending)
+        assert evidence.pending_pod_evidence is not None
+        return no_node_reason(evidence.pending_pod_evidence)
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        yield Row(Label.QUOTA, f"admitted{evidence.ago('Admitted')}{clauses.in_flavors(evidence)}")
+        yield Row(
+            Label.QUOTA,
+            f"admitted{evidence.format_condition_age('Admitted')}{clauses.in_flavors(evidence)}",
+        )
 
 
 class AdmittedButSuspended(AdmissionDiagnosis):
@@ -92,14 +99,18 @@ class AdmittedButSuspended(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        return cls() if evidence.queued.is_not_resumed and not evidence.verdict.eviction else None
+        return (
+            cls() if evidence.queued_job.is_not_resumed and not evidence.verdict.eviction else None
+        )
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        return "it still has Kueue's gate" if evidence.queued.is_gated else "it is still suspended"
+        return (
+            "it still has Kueue's gate" if evidence.queued_job.is_gated else "it is still suspended"
+        )
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        action = "removes the gate" if evidence.queued.is_gated else "resumes a Job"
-        text = f"admitted{evidence.ago('Admitted')}, and Kueue normally {action} within seconds"
+        action = "removes the gate" if evidence.queued_job.is_gated else "resumes a Job"
+        text = f"admitted{evidence.format_condition_age('Admitted')}, and Kueue normally {action} within seconds"
         yield Row(Label.QUOTA, text)
 
 
@@ -112,15 +123,19 @@ class Admitted(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        has_quota = evidence.verdict.had_quota and not evidence.waits
+        has_quota = evidence.verdict.had_quota and not evidence.waits_for_quota
         return cls() if has_quota or evidence.workload.finished else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         if evidence.workload.finished:
             return "it has finished"
         if eviction := evidence.verdict.eviction:
-            verb = "is evicting" if eviction.recorded else "would evict"
-            why = f"for {evidence.name(eviction.by)}" if eviction.by else f"({eviction.reason})"
+            verb = "is evicting" if eviction.is_in_status else "would evict"
+            why = (
+                f"for {evidence.describe_workload(eviction.preemptor_key)}"
+                if eviction.preemptor_key
+                else f"({eviction.reason})"
+            )
             return f"Kueue {verb} it {why}"
         return f"Kueue has admitted it to {evidence.queue_name}"
 
@@ -138,9 +153,9 @@ class AdmissionNotChecked(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        if evidence.queued.workload is None:
+        if evidence.queued_job.workload is None:
             return cls("none of Kueue's Workloads was read")
-        if part := evidence.decisive_gap:
+        if part := evidence.decisive_unchecked_part:
             return cls(clauses.describe_gap(part, evidence))
         # A Workload that can never fit gets here only if never_admitted.py could not tell why.
         if evidence.never_fitting_pod_set or evidence.verdict.obstacle is QueueObstacle.NOT_READ:
@@ -150,15 +165,15 @@ class AdmissionNotChecked(AdmissionDiagnosis):
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         """Yield what the quota alone would decide, if that can be computed."""
         queues_were_read = evidence.verdict.obstacle is not QueueObstacle.NOT_READ
-        if evidence.queued.workload and queues_were_read and not evidence.never_fitting_pod_set:
+        if evidence.queued_job.workload and queues_were_read and not evidence.never_fitting_pod_set:
             quota_diagnosis = diagnose_admission(evidence, _QUOTA_DIAGNOSES)
             if not isinstance(quota_diagnosis, AdmissionNotChecked):
                 yield Row(Label.QUOTA, f"leaving that aside, {quota_diagnosis.reason(evidence)}")
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        if evidence.queued.workload:
+        if evidence.queued_job.workload:
             return None
-        queue = evidence.queued.metadata.labels.get(QUEUE_LABEL)
+        queue = evidence.queued_job.metadata.labels.get(QUEUE_LABEL)
         return waiting_outlook(f"LocalQueue {queue} admits it")
 
 
@@ -173,28 +188,28 @@ class AdmissibleNow(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        return None if evidence.waits else cls()
+        return None if evidence.waits_for_quota else cls()
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        node_fit = evidence.fit
+        node_fit = evidence.node_fit
         if node_fit and node_fit.is_blocked:
             return f"it would get quota now, but {node_fit.reason}"
         return "it would get quota now"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         verdict = evidence.verdict
-        wanted = evidence.queued.pod_count
+        wanted = evidence.queued_job.pod_count
         count = sum(quota.count for quota in verdict.pod_sets)
         # With partial admission, Kueue admits fewer pods than the job asks for.
         admitted_pods = f"{count} of its {wanted} pods" if count < wanted else "it"
         text = f"{evidence.queue_name} has room for {admitted_pods}{clauses.in_flavors(evidence)}"
-        yield Row(Label.QUOTA, text, is_computed=True)
-        if verdict.checks:
-            checks = noun_and_names("admission check", verdict.checks)
+        yield Row(Label.QUOTA, text, is_from_simulation=True)
+        if verdict.admission_checks:
+            checks = noun_and_names("admission check", verdict.admission_checks)
             yield Row(Label.UNSURE, f"it must then pass {checks}, which is not simulated")
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        if not evidence.is_real:
+        if not evidence.exists_in_real_cluster:
             return None
         return waiting_outlook("Kueue acts, which normally takes seconds")
 
@@ -212,22 +227,26 @@ class VictimsNotLeaving(AdmissionDiagnosis):
         victims = evidence.verdict.victims
         evictions = (evidence.kueue.replay.workloads[workload.key].eviction for workload in victims)
         # A recorded eviction is in the victim's status. Any other is only predicted.
-        if victims and all(eviction and eviction.recorded for eviction in evictions):
+        if victims and all(eviction and eviction.is_in_status for eviction in evictions):
             return cls(tuple(workload.key for workload in victims))
         return None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         are = inflect(len(self.victims), "is", "are")
         hold = inflect(len(self.victims), "holds", "hold")
-        return f"{evidence.names(self.victims)} {are} evicted, but still {hold} the quota"
+        return (
+            f"{evidence.describe_workloads(self.victims)} {are} evicted, but still {hold} the quota"
+        )
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         victim = evidence.evidence_about(self.victims[0])
-        name = evidence.name(self.victims[0])
-        yield Row(Label.USED_BY, f"{name}, which Kueue evicted{victim.ago('Evicted')}")
-        if not victim.queued.pods:
+        name = evidence.describe_workload(self.victims[0])
+        yield Row(
+            Label.USED_BY, f"{name}, which Kueue evicted{victim.format_condition_age('Evicted')}"
+        )
+        if not victim.queued_job.pods:
             return
-        pod = victim.queued.pods[0]
+        pod = victim.queued_job.pods[0]
         state = "is still Terminating" if pod.terminating else "has not been deleted"
         text = f"its pod {pod.name} {state}"
         if pod.metadata.finalizers:
@@ -235,7 +254,7 @@ class VictimsNotLeaving(AdmissionDiagnosis):
         yield Row(Label.WHY, text)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        return waiting_outlook(f"the pods of {evidence.names(self.victims)} are gone")
+        return waiting_outlook(f"the pods of {evidence.describe_workloads(self.victims)} are gone")
 
 
 class EvictsOthers(AdmissionDiagnosis):
@@ -254,19 +273,21 @@ class EvictsOthers(AdmissionDiagnosis):
         return cls(tuple(workload.key for workload in victims)) if victims else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        return f"Kueue would first evict {evidence.names(self.victims)}"
+        return f"Kueue would first evict {evidence.describe_workloads(self.victims)}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         if evidence.shortfalls:
             yield from quota_rows(evidence)
         yield Row(Label.PREEMPTION, "an evicted workload loses its pods, and goes back in line")
-        # `admitted_later` says whether this Workload gets the freed quota. It costs further
+        # `is_admitted_after_evictions` says whether this Workload gets the freed quota. It costs further
         # replays, for which an overview of all jobs (`reuses_attempts`) has no time.
-        if not (evidence.kueue.reuses_attempts or evidence.admitted_later):
-            yield Row(Label.THEN, "another workload takes the freed quota first", is_computed=True)
+        if not (evidence.kueue.reuses_attempts or evidence.is_admitted_after_evictions):
+            yield Row(
+                Label.THEN, "another workload takes the freed quota first", is_from_simulation=True
+            )
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        is_next = not evidence.kueue.reuses_attempts and evidence.admitted_later
+        is_next = not evidence.kueue.reuses_attempts and evidence.is_admitted_after_evictions
         return waiting_outlook("the evicted pods are gone") if is_next else None
 
 
@@ -283,33 +304,33 @@ class BehindTheHead(AdmissionDiagnosis):
         verdict = evidence.verdict
         attempt = evidence.current_attempt
         would_fit = attempt is not None and attempt.obstacle in (None, QueueObstacle.PREEMPTING)
-        if not verdict.behind:
+        if not verdict.blocking_workload_key:
             return None
         # Kueue skips a Workload if an equal one did not fit. If this one would not fit either, the
         # lack of quota is the better answer.
         if verdict.obstacle is QueueObstacle.TWIN and not would_fit:
             return None
-        return cls(verdict.behind)
+        return cls(verdict.blocking_workload_key)
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         if evidence.current_attempt and evidence.stuck_pod_set is None:
-            return f"it would fit, but waits behind {evidence.name(self.head)}"
-        return f"it waits behind {evidence.name(self.head)}"
+            return f"it would fit, but waits behind {evidence.describe_workload(self.head)}"
+        return f"it waits behind {evidence.describe_workload(self.head)}"
 
     def shared_reason(self, evidence: AdmissionEvidence) -> str:
         return f"it waits behind {evidence.kueue.index.by_key[self.head].owner}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         head = evidence.evidence_about(self.head)
-        name = evidence.name(self.head)
-        if head.queue is not evidence.queue:
+        name = evidence.describe_workload(self.head)
+        if head.cluster_queue is not evidence.cluster_queue:
             text = f"{name}, the head of {head.queue_name}, has first claim on the cohort's quota"
             yield Row(Label.QUOTA, text)
-        elif evidence.queue.spec.queueing_strategy == "StrictFIFO":
+        elif evidence.cluster_queue.spec.queueing_strategy == "StrictFIFO":
             text = f"{evidence.queue_name} is StrictFIFO, so Kueue tries nothing behind its head"
             yield Row(Label.STRATEGY, text)
         # Explain the head too, unless it in turn waits behind this Workload.
-        if head.verdict.behind != evidence.workload.key:
+        if head.verdict.blocking_workload_key != evidence.workload.key:
             diagnosis = diagnose_admission(head)
             why = (
                 clauses.describe_shortfall(head)
@@ -324,7 +345,7 @@ class BehindTheHead(AdmissionDiagnosis):
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         if diagnose_admission(evidence.evidence_about(self.head)).is_permanent:
             return STAYS
-        return waiting_outlook(f"{evidence.name(self.head)} is admitted")
+        return waiting_outlook(f"{evidence.describe_workload(self.head)} is admitted")
 
 
 class QuotaUsed(AdmissionDiagnosis):
@@ -370,7 +391,9 @@ class QuotaUsed(AdmissionDiagnosis):
         return "the queue's policy does not let it evict enough"
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        amount = evidence.unit(evidence.shortfalls[0]).amount(self.missing, needed=True)
+        amount = evidence.display_unit(evidence.shortfalls[0]).format_with_noun(
+            self.missing, needed=True
+        )
         return waiting_outlook(f"others give back at least {amount}")
 
 
@@ -430,7 +453,7 @@ def _forbidding_setting(shortfalls: list[QuotaInUse], evidence: AdmissionEvidenc
         if borrowed_by_others:
             others_borrow = True
 
-    policy = evidence.queue.spec.preemption
+    policy = evidence.cluster_queue.spec.preemption
     if policy.within_cluster_queue == NEVER and own_queue_suffices:
         return "withinClusterQueue"
     if policy.borrow_within_cohort.policy == NEVER and any(map(evidence.must_borrow, shortfalls)):

@@ -6,7 +6,7 @@ ResourceFlavor, and a *shortfall* is a misfit for lack of quota. An *account* is
 ClusterQueue for one flavor and resource. A Workload's key is "namespace/name".
 
 A verdict's `had_quota` says whether the real Kueue has granted quota already. An `obstacle` of None
-means that nothing stops the admission. A shortfall's `earlier` is what the Workload's earlier pod
+means that nothing stops the admission. A shortfall's `earlier_pod_sets_request` is what the Workload's earlier pod
 sets take of the same quota. `kueue.reuses_attempts` is set in an overview of all jobs, which has no
 time for further replays.
 """
@@ -56,15 +56,15 @@ _MAX_EARLIER_PODS: Final = 1000
 class AdmissionEvidence(Record, dict=True):
     """Everything that is known about one Workload, or about a job that has none."""
 
-    queued: QueuedJob
+    queued_job: QueuedJob
     """The job, with its Workload and its pods."""
     kueue: KueueView
-    nodes: NodeCheck | None = None
+    node_check: NodeCheck | None = None
     """The means to place the job's pods; None if the nodes are not checked, as in an overview."""
-    pending: Evidence | None = None
+    pending_pod_evidence: Evidence | None = None
     """The evidence about a pod that Kueue has released and that has no node; None without one."""
     ignores_other_jobs: bool = False
-    """Whether `fit` may assume that other jobs have ended. The command `check` sets this."""
+    """Whether `node_fit` may assume that other jobs have ended. The command `check` sets this."""
 
     @property
     def snapshot(self) -> Snapshot:
@@ -72,12 +72,12 @@ class AdmissionEvidence(Record, dict=True):
 
     @property
     def namespace(self) -> str:
-        return self.queued.owner.namespace
+        return self.queued_job.owner.namespace
 
     @property
     def workload(self) -> KueueWorkload:
         """The job's Workload, or an empty one if it has none."""
-        return self.queued.workload or KueueWorkload()
+        return self.queued_job.workload or KueueWorkload()
 
     @cached_property
     def verdict(self) -> WorkloadVerdict:
@@ -86,29 +86,31 @@ class AdmissionEvidence(Record, dict=True):
         If the Workload is missing or finished, this is a placeholder that waits for no known
         reason.
         """
-        verdict = self.queued.workload and self.kueue.replay.workloads.get(self.workload.key)
+        verdict = self.queued_job.workload and self.kueue.replay.workloads.get(self.workload.key)
         placeholder = WorkloadVerdict(
             self.workload, AdmissionState.WAITING, had_quota=False, cluster_queue="", pod_sets=()
         )
         return verdict or placeholder
 
     @property
-    def waits(self) -> bool:
+    def waits_for_quota(self) -> bool:
         """Whether the Workload has no quota even after the replay."""
         return self.verdict.state is AdmissionState.WAITING
 
     @property
-    def is_real(self) -> bool:
+    def exists_in_real_cluster(self) -> bool:
         """Whether the Workload exists in a cluster without what-if edits, where Kueue can act."""
         return bool(self.workload.metadata.uid) and not self.snapshot.has_what_if_changes
 
     @property
-    def decisive_gap(self) -> UncheckedPart | None:
+    def decisive_unchecked_part(self) -> UncheckedPart | None:
         """The first thing that was not checked and could change the verdict; None without one."""
-        return next((part for part in self.verdict.not_checked if part.decisive), None)
+        return next(
+            (part for part in self.verdict.not_checked if part.makes_verdict_uncertain), None
+        )
 
     @property
-    def queue(self) -> ClusterQueue:
+    def cluster_queue(self) -> ClusterQueue:
         """The Workload's ClusterQueue, or an empty one if that is unknown."""
         return self.snapshot.get(ClusterQueue, self.verdict.cluster_queue) or ClusterQueue()
 
@@ -128,15 +130,15 @@ class AdmissionEvidence(Record, dict=True):
     @property
     def inactivity_reasons(self) -> Sequence[Inactivity]:
         """The reasons why the Workload's ClusterQueue admits nothing; empty if it is active."""
-        standing = self.kueue.replay.cluster_queues.get(self.queue.name)
-        return standing.inactive if standing else ()
+        standing = self.kueue.replay.cluster_queues.get(self.cluster_queue.name)
+        return standing.inactive_reasons if standing else ()
 
     @property
     def workloads_ahead(self) -> Sequence[str]:
         """The keys of the Workloads that are ahead of this one in its ClusterQueue."""
         queues = self.kueue.replay.cluster_queues
-        position = self.verdict.place
-        return queues[self.queue.name].waiting[: position - 1] if position else ()
+        position = self.verdict.queue_position
+        return queues[self.cluster_queue.name].waiting_keys[: position - 1] if position else ()
 
     @cached_property
     def siblings(self) -> list[KueueWorkload]:
@@ -144,7 +146,7 @@ class AdmissionEvidence(Record, dict=True):
 
         A Deployment, for example, has one Workload for each pod.
         """
-        linked = (sibling.workload for sibling in self.kueue.index.by_owner[self.queued.owner])
+        linked = (sibling.workload for sibling in self.kueue.index.by_owner[self.queued_job.owner])
         verdicts = (
             self.kueue.replay.workloads.get(workload.key) for workload in linked if workload
         )
@@ -154,24 +156,24 @@ class AdmissionEvidence(Record, dict=True):
         """Return the evidence about another Workload."""
         return AdmissionEvidence(self.kueue.index.by_key[key], self.kueue)
 
-    def name(self, key: str) -> str:
+    def describe_workload(self, key: str) -> str:
         """Name a Workload by its owner, such as "Job train". The job's own namespace is omitted."""
         kind, namespace, name = self.kueue.index.by_key[key].owner
         return f"{kind} {relative_name(f'{namespace}/{name}', self.namespace)}"
 
-    def names(self, keys: Iterable[str]) -> str:
-        return join_few_names(list(dict.fromkeys(map(self.name, keys))))
+    def describe_workloads(self, keys: Iterable[str]) -> str:
+        return join_few_names(list(dict.fromkeys(map(self.describe_workload, keys))))
 
-    def since(self, timestamp: str | None, words: str = " {} ago") -> str:
+    def format_time_since(self, timestamp: str | None, words: str = " {} ago") -> str:
         """Put the time since a timestamp into the template `words`; return "" if it is unknown."""
         calendar = self.kueue.calendar
-        seconds = calendar.seconds_from_start(timestamp) if calendar.known else None
+        seconds = calendar.seconds_from_start(timestamp) if calendar.has_known_start else None
         return words.format(format_duration(-seconds)) if seconds and seconds < 0 else ""
 
-    def ago(self, condition: str) -> str:
+    def format_condition_age(self, condition: str) -> str:
         """Return how long ago a condition of the Workload became true, such as " 5m ago"."""
         true_condition = self.workload.status.condition(condition, "True")
-        return self.since(true_condition.last_transition_time) if true_condition else ""
+        return self.format_time_since(true_condition.last_transition_time) if true_condition else ""
 
     @cached_property
     def current_attempt(self) -> AdmissionTry | None:
@@ -190,7 +192,7 @@ class AdmissionEvidence(Record, dict=True):
         verdict = self.verdict
         if verdict.obstacle is QueueObstacle.TWIN:
             # Kueue has skipped this Workload because an equal one did not fit. Use that attempt.
-            verdict = self.kueue.replay.workloads[verdict.behind]
+            verdict = self.kueue.replay.workloads[verdict.blocking_workload_key]
         last_try = verdict.last_try
         if last_try is None:
             return (
@@ -203,7 +205,9 @@ class AdmissionEvidence(Record, dict=True):
             return misfit
 
         pod_sets = tuple(
-            replace(pod_set, misfits=tuple(map(with_current_quota, pod_set.misfits)))
+            replace(
+                pod_set, flavor_rejections=tuple(map(with_current_quota, pod_set.flavor_rejections))
+            )
             for pod_set in last_try.pod_sets
         )
         return replace(last_try, pod_sets=pod_sets)
@@ -221,20 +225,22 @@ class AdmissionEvidence(Record, dict=True):
             return None
         if self._idle_attempt is None:
             return None
-        return next((pod_set for pod_set in self._idle_attempt.pod_sets if pod_set.misfits), None)
+        return next(
+            (pod_set for pod_set in self._idle_attempt.pod_sets if pod_set.flavor_rejections), None
+        )
 
     @cached_property
     def stuck_pod_set(self) -> PodSetQuota | None:
         """The pod set that lacks quota or a flavor; None if there is none."""
         pod_sets = self.current_attempt.pod_sets if self.current_attempt else ()
         return self.never_fitting_pod_set or next(
-            (pod_set for pod_set in pod_sets if pod_set.misfits), None
+            (pod_set for pod_set in pod_sets if pod_set.flavor_rejections), None
         )
 
     @cached_property
     def shortfalls(self) -> tuple[Shortfall, ...]:
         """The quota that the Workload lacks in the closest flavor, the scarcest resource first."""
-        misfits = self.stuck_pod_set.misfits if self.stuck_pod_set else ()
+        misfits = self.stuck_pod_set.flavor_rejections if self.stuck_pod_set else ()
         flavors = dict.fromkeys(
             misfit.flavor for misfit in misfits if isinstance(misfit, Shortfall)
         )
@@ -246,7 +252,7 @@ class AdmissionEvidence(Record, dict=True):
 
     def shortfalls_in(self, flavor: str) -> tuple[Shortfall, ...]:
         """Return the quota that the Workload lacks in one flavor, the scarcest resource first."""
-        misfits = self.stuck_pod_set.misfits if self.stuck_pod_set else ()
+        misfits = self.stuck_pod_set.flavor_rejections if self.stuck_pod_set else ()
         shortfalls = (
             misfit
             for misfit in misfits
@@ -273,30 +279,41 @@ class AdmissionEvidence(Record, dict=True):
             lent=0,
             borrowing_limit=None,
             lending_limit=None,
-            holders={},
+            usage_by_workload={},
         )
 
-    def unit(self, shortfall: Shortfall) -> Unit:
+    def display_unit(self, shortfall: Shortfall) -> Unit:
         """Return the unit, such as Gi, in which to show all amounts of the lacking resource."""
         account = self.account(shortfall)
-        amounts = account.nominal, account.free, account.maximum, *account.holders.values()
-        return Unit.of(shortfall.resource, shortfall.earlier + shortfall.request, amounts)
+        amounts = (
+            account.nominal,
+            account.free,
+            account.maximum,
+            *account.usage_by_workload.values(),
+        )
+        return Unit.of(
+            shortfall.resource, shortfall.earlier_pod_sets_request + shortfall.request, amounts
+        )
 
     def borrowers(self, shortfall: Shortfall) -> dict[str, QuotaAccount]:
         """Return the accounts of the other ClusterQueues that borrow the lacking quota, by name."""
         return {
             name: account
             for name, account in self.accounts(shortfall).items()
-            if account.borrowed and name != self.queue.name
+            if account.borrowed and name != self.cluster_queue.name
         }
 
-    def holders(self, shortfall: Shortfall) -> list[str]:
+    def quota_holder_keys(self, shortfall: Shortfall) -> list[str]:
         """Return the keys of the Workloads that hold the lacking quota, the largest first.
 
         They are in this Workload's own ClusterQueue, or in one that borrows.
         """
         accounts = self.account(shortfall), *self.borrowers(shortfall).values()
-        ranked = [(-amount, key) for account in accounts for key, amount in account.holders.items()]
+        ranked = [
+            (-amount, key)
+            for account in accounts
+            for key, amount in account.usage_by_workload.items()
+        ]
         return [key for _, key in sorted(ranked)]
 
     def held_by_lower(self, shortfall: QuotaInUse) -> tuple[int, int]:
@@ -311,11 +328,11 @@ class AdmissionEvidence(Record, dict=True):
         def sum_lower_priority(account: QuotaAccount) -> int:
             return sum(
                 amount
-                for key, amount in account.holders.items()
+                for key, amount in account.usage_by_workload.items()
                 if verdicts[key].workload.spec.priority < priority
             )
 
-        cache_key = (self.queue.name, (shortfall.flavor, shortfall.resource), priority)
+        cache_key = (self.cluster_queue.name, (shortfall.flavor, shortfall.resource), priority)
         if cache_key not in self.kueue.held_by_lower_cache:
             borrowed = sum(
                 min(sum_lower_priority(account), account.borrowed)
@@ -334,14 +351,14 @@ class AdmissionEvidence(Record, dict=True):
         """
         account = self.account(shortfall)
         evictable, _ = self.held_by_lower(shortfall)
-        usage = account.used - evictable + shortfall.earlier + shortfall.request
+        usage = account.used - evictable + shortfall.earlier_pod_sets_request + shortfall.request
         return usage > account.nominal and self.kueue.replay.settings.fair_sharing is None
 
     def withholding_queues(self, shortfall: Shortfall) -> list[str]:
         """Return the other ClusterQueues whose lendingLimit keeps unused quota from this one."""
         names = []
         for name, account in self.accounts(shortfall).items():
-            if name == self.queue.name or account.lending_limit is None:
+            if name == self.cluster_queue.name or account.lending_limit is None:
                 continue
             # A Workload that can never fit is judged as if all quota were free.
             used = 0 if self.never_fitting_pod_set else account.used
@@ -361,7 +378,7 @@ class AdmissionEvidence(Record, dict=True):
             return requests
         if self.kueue.replay.settings.resources.quota_check_strategy == "IgnoreUndeclared":
             return requests
-        groups = (group for group in self.queue.spec.resource_groups if group.flavors)
+        groups = (group for group in self.cluster_queue.spec.resource_groups if group.flavors)
         covered = {resource for group in groups for resource in group.covered_resources}
         for pod_set in self.verdict.pod_sets:
             for resource, amount in sorted(pod_set.requests.items()):
@@ -370,11 +387,11 @@ class AdmissionEvidence(Record, dict=True):
         return +requests  # the unary plus drops the requests of zero
 
     @property
-    def admitted_later(self) -> bool:
+    def is_admitted_after_evictions(self) -> bool:
         """Whether the Workload evicts others, and gets quota once they have given theirs back."""
         if not self.verdict.victims:
             return False
-        replay = self.kueue.restricted_to_queues([self.queue.name]).replay
+        replay = self.kueue.restricted_to_queues([self.cluster_queue.name]).replay
         # Each round takes as long as a whole replay, so try a single one first.
         for max_rounds in (1, _MAX_ROUNDS):
             rounds = replay.later_rounds(max_rounds)
@@ -385,7 +402,7 @@ class AdmissionEvidence(Record, dict=True):
     @cached_property
     def assignment(self) -> Sequence[PodSetQuota]:
         """The pod sets with the flavors that they have or would get; empty if that is unknown."""
-        if not self.waits:
+        if not self.waits_for_quota:
             return self.verdict.pod_sets
         if self.current_attempt and not self.kueue.reuses_attempts:
             # An attempt that needs preemption has chosen its flavors too.
@@ -411,7 +428,7 @@ class AdmissionEvidence(Record, dict=True):
 
         This assumes that its victims are gone, and that Workloads admitted before it go first.
         """
-        nodes = self.nodes
+        nodes = self.node_check
         if nodes is None or not self.assignment:
             return None
         victim_pods = self._pods_of_workloads(victim.key for victim in self.verdict.victims)
@@ -430,23 +447,25 @@ class AdmissionEvidence(Record, dict=True):
                 yield from nodes.pods_of(other.workload, other.pod_sets, self.snapshot)
 
     @cached_property
-    def fit(self) -> NodeFit | None:
+    def node_fit(self) -> NodeFit | None:
         """How the pods fit the nodes by the time the Workload gets quota; None if not checked.
 
         If it has to wait for quota, the pods of all Workloads that hold any may have left by then.
         """
         fit_now = self.fit_now
-        others_may_end = self.ignores_other_jobs or (self.waits and not self.verdict.victims)
-        if not (self.nodes and fit_now and fit_now.unplaced and others_may_end):
+        others_may_end = self.ignores_other_jobs or (
+            self.waits_for_quota and not self.verdict.victims
+        )
+        if not (self.node_check and fit_now and fit_now.unplaced_evidence and others_may_end):
             return fit_now
         holders = (key for key, other in self.kueue.replay.workloads.items() if other.had_quota)
-        return self.nodes.place(self._planned_pods, without=self._pods_of_workloads(holders))
+        return self.node_check.place(self._planned_pods, without=self._pods_of_workloads(holders))
 
     @cached_property
     def _planned_pods(self) -> list[Pod]:
         """The pods that the Workload would have once it is admitted."""
-        assert self.nodes is not None
-        return list(self.nodes.pods_of(self.workload, self.assignment, self.snapshot))
+        assert self.node_check is not None
+        return list(self.node_check.pods_of(self.workload, self.assignment, self.snapshot))
 
     def _pods_of_workloads(self, keys: Iterable[str]) -> list[Pod]:
         return [pod for key in keys for pod in self.kueue.index.by_key[key].pods]
@@ -462,7 +481,7 @@ def _distance_from_fitting(shortfall: Shortfall) -> tuple[bool, float]:
 
     A request that can never fit is the farthest. Otherwise, the missing share decides.
     """
-    needed = max(1, shortfall.earlier + shortfall.request)
+    needed = max(1, shortfall.earlier_pod_sets_request + shortfall.request)
     return isinstance(shortfall, AboveMaximum), missing_amount(shortfall) / needed
 
 
@@ -470,4 +489,4 @@ def missing_amount(shortfall: Shortfall) -> int:
     """Return by how much a request exceeds the free quota, or the most that the queue can get."""
     if isinstance(shortfall, QuotaInUse):
         return shortfall.missing
-    return shortfall.earlier + shortfall.request - shortfall.maximum
+    return shortfall.earlier_pod_sets_request + shortfall.request - shortfall.maximum

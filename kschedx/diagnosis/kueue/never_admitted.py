@@ -51,7 +51,7 @@ class NoWorkload(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        if evidence.queued.workload is None and clauses.workloads_read(evidence.snapshot):
+        if evidence.queued_job.workload is None and clauses.workloads_read(evidence.snapshot):
             return cls.of(evidence)
         return None
 
@@ -63,11 +63,13 @@ class NoWorkload(AdmissionDiagnosis):
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         if not self.remedy:
-            age = evidence.since(evidence.queued.metadata.creation_timestamp, ", and it is {} old")
+            age = evidence.format_time_since(
+                evidence.queued_job.metadata.creation_timestamp, ", and it is {} old"
+            )
             yield Row(Label.WHY, f"Kueue normally makes the Workload within seconds{age}")
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        if is_namespace_managed(evidence) and _missing_pods(evidence.queued):
+        if is_namespace_managed(evidence) and _missing_pods(evidence.queued_job):
             return waiting_outlook("all pods of the group exist")
         return STAYS if self.remedy else None
 
@@ -91,7 +93,7 @@ def why_no_workload(evidence: AdmissionEvidence) -> tuple[str, str, Prerequisite
     The cause and the remedy are texts for the user. If no cause is found, the remedy is empty and
     the prerequisite is None.
     """
-    queued = evidence.queued
+    queued = evidence.queued_job
     snapshot = evidence.snapshot
     labels = queued.metadata.labels
     namespace = evidence.namespace
@@ -110,7 +112,7 @@ def why_no_workload(evidence: AdmissionEvidence) -> tuple[str, str, Prerequisite
 
     class_name = labels.get(PRIORITY_LABEL)
     classes = snapshot.all(WorkloadPriorityClass)
-    if class_name and class_name not in classes and snapshot.read(WorkloadPriorityClass):
+    if class_name and class_name not in classes and snapshot.was_read(WorkloadPriorityClass):
         cause = f"WorkloadPriorityClass {class_name} does not exist"
         remedy = f"Create WorkloadPriorityClass {class_name}"
         if classes:
@@ -210,7 +212,7 @@ class QueueInactive(AdmissionDiagnosis):
         if attempt is None or attempt.obstacle is not QueueObstacle.NAMESPACE:
             return None
         detail = "the labels of the namespace do not match the queue's namespaceSelector"
-        if evidence.queue.spec.namespace_selector is None:
+        if evidence.cluster_queue.spec.namespace_selector is None:
             detail = "the queue has no namespaceSelector, which means no namespace at all"
         return cls(f"{cluster_queue} does not accept namespace {evidence.namespace}", detail)
 
@@ -235,9 +237,9 @@ class InvalidRequests(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         attempt = evidence.current_attempt
-        if not (attempt and attempt.invalid):
+        if not (attempt and attempt.invalid_resources):
             return None
-        first_violation = attempt.invalid[0]
+        first_violation = attempt.invalid_resources[0]
         return cls(first_violation.resources, first_violation.bound)
 
     def reason(self, evidence: AdmissionEvidence) -> str:
@@ -266,9 +268,9 @@ class ResourceNotCovered(AdmissionDiagnosis):
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         resource, amount = next(iter(evidence.uncovered_requests.items()))
         origin = _describe_origin_of_request(resource, evidence)
-        needed = Unit.of(resource, amount, ()).amount(amount, needed=True)
+        needed = Unit.of(resource, amount, ()).format_with_noun(amount, needed=True)
         yield Row(Label.NEEDS, f"{needed}{origin}")
-        groups = (group for group in evidence.queue.spec.resource_groups if group.flavors)
+        groups = (group for group in evidence.cluster_queue.spec.resource_groups if group.flavors)
         if covered := [name for group in groups for name in group.covered_resources]:
             yield Row(Label.QUOTA, f"covers only {join_names(covered)}")
 
@@ -311,14 +313,14 @@ class LargerThanQuota(AdmissionDiagnosis):
         pod_set = evidence.never_fitting_pod_set
         if pod_set is None:
             return None
-        if any(isinstance(misfit, FlavorTaint) for misfit in pod_set.misfits):
+        if any(isinstance(misfit, FlavorTaint) for misfit in pod_set.flavor_rejections):
             return None  # `NoSuitableFlavor` reports this: the tainted flavor may be large enough
-        if evidence.queue.spec.cohort_name and not evidence.snapshot.read(ClusterQueue):
+        if evidence.cluster_queue.spec.cohort_name and not evidence.snapshot.was_read(ClusterQueue):
             return None  # unknown queues may lend it more
         for shortfall in evidence.shortfalls:
             if isinstance(shortfall, AboveMaximum):
-                # `earlier` is what the Workload's earlier pod sets take of the same quota.
-                needed = shortfall.earlier + shortfall.request
+                # `earlier_pod_sets_request` is what the Workload's earlier pod sets take of the same quota.
+                needed = shortfall.earlier_pod_sets_request + shortfall.request
                 return cls(shortfall.flavor, shortfall.resource, needed, shortfall.maximum)
         return None
 
@@ -346,7 +348,9 @@ class NoSuitableFlavor(AdmissionDiagnosis):
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         pod_set = evidence.never_fitting_pod_set
         # If every flavor is merely too small, the diagnosis is `LargerThanQuota`.
-        if not pod_set or all(isinstance(misfit, AboveMaximum) for misfit in pod_set.misfits):
+        if not pod_set or all(
+            isinstance(misfit, AboveMaximum) for misfit in pod_set.flavor_rejections
+        ):
             return None
         return cls(pod_set.name)
 
@@ -356,7 +360,7 @@ class NoSuitableFlavor(AdmissionDiagnosis):
         return f"no flavor of {evidence.queue_name} suits {pods}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        misfits = evidence.stuck_pod_set.misfits if evidence.stuck_pod_set else ()
+        misfits = evidence.stuck_pod_set.flavor_rejections if evidence.stuck_pod_set else ()
         specs = {pod_set.name: pod_set.template.spec for pod_set in evidence.workload.spec.pod_sets}
         labels = [f"{key}={value}" for key, value in specs[self.pod_set].node_selector.items()]
         if labels and any(isinstance(misfit, FlavorLabels) for misfit in misfits):
@@ -389,7 +393,11 @@ class WorkloadHeld(AdmissionDiagnosis):
         if evicted := evidence.workload.status.condition("Evicted", "True"):
             message = clauses.quote(evicted.message or evicted.reason)
             source = Origin.of(evidence.workload, "status.conditions[Evicted]")
-            yield Row(Label.REPORTED, f"evicted{evidence.ago('Evicted')}: {message}", source=source)
+            yield Row(
+                Label.REPORTED,
+                f"evicted{evidence.format_condition_age('Evicted')}: {message}",
+                source=source,
+            )
         yield from admission_check_rows(evidence)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
@@ -401,7 +409,9 @@ class WorkloadHeld(AdmissionDiagnosis):
             case QueueObstacle.GATED:
                 return waiting_outlook("the controller that set the gate removes it")
             case QueueObstacle.BACKOFF if requeue_at:
-                seconds = calendar.seconds_from_start(requeue_at) if calendar.known else None
+                seconds = (
+                    calendar.seconds_from_start(requeue_at) if calendar.has_known_start else None
+                )
                 when = (
                     f"in {format_duration(seconds)}"
                     if seconds and seconds > 0

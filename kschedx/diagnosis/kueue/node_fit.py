@@ -33,25 +33,25 @@ _MAX_PODS: Final = 2000
 class NodeFit(Record, dict=True):
     """The result of placing all pods of a Workload, one after the other."""
 
-    wanted: int
+    pod_count: int
     """The number of the Workload's pods."""
-    placed: int
+    placed_count: int
     """The number of pods that got a node before the first one failed."""
-    unplaced: Evidence | None = None
+    unplaced_evidence: Evidence | None = None
     """The evidence about the first pod that gets no node; None if all get one."""
 
     @property
     def preempts(self) -> bool:
         """Whether the scheduler would evict pods for the unplaced pod."""
-        preemption = self.unplaced.preemption if self.unplaced else None
+        preemption = self.unplaced_evidence.preemption if self.unplaced_evidence else None
         return preemption is not None and bool(preemption.victims)
 
     @cached_property
     def rescue_clause(self) -> str:
         """What may get the unplaced pod a node anyway, as a clause; empty if nothing does."""
-        if self.unplaced is None:
+        if self.unplaced_evidence is None:
             return ""
-        scale_up = self.unplaced.scale_up
+        scale_up = self.unplaced_evidence.scale_up
         if self.preempts:
             return "the scheduler would evict pods of lower priority"
         if scale_up is not None and scale_up.adds is not False:
@@ -62,15 +62,17 @@ class NodeFit(Record, dict=True):
     @property
     def is_blocked(self) -> bool:
         """Whether a pod gets no node, not even by preemption or an autoscaler."""
-        return self.unplaced is not None and not self.rescue_clause
+        return self.unplaced_evidence is not None and not self.rescue_clause
 
     @property
     def reason(self) -> str:
         """Why a pod gets no node, as a clause; empty if all get one."""
-        if self.unplaced is None:
+        if self.unplaced_evidence is None:
             return ""
-        after = f"after {self.placed} of its {self.wanted} pods, " if self.placed else ""
-        return after + no_node_reason(self.unplaced)
+        after = (
+            f"after {self.placed_count} of its {self.pod_count} pods, " if self.placed_count else ""
+        )
+        return after + no_node_reason(self.unplaced_evidence)
 
 
 def no_node_reason(evidence: Evidence) -> str:
@@ -78,12 +80,17 @@ def no_node_reason(evidence: Evidence) -> str:
     shortage = evidence.shortage
     # The short wording below is only for a resource that is short on every usable node, although
     # the nodes are large enough. Anything else gets the reason of an ordinary Pending pod.
-    if shortage is None or shortage.too_small or shortage.others or not shortage.short_everywhere:
+    if (
+        shortage is None
+        or shortage.are_nodes_too_small
+        or shortage.other_rejection_groups
+        or not shortage.short_on_all_nodes
+    ):
         return diagnose(evidence).reason(evidence)
-    unit = evidence.unit(shortage.resource)
-    need = shortage.need(shortage.resource)
+    unit = evidence.display_unit(shortage.resource)
+    need = shortage.requested_amount(shortage.resource)
     scope = "" if len(shortage.nodes) == len(evidence.cluster.nodes) else " that it may use"
-    return f"no node{scope} has {unit.number(need, needed=True)} free {unit.noun_for(need)}"
+    return f"no node{scope} has {unit.format_number(need, needed=True)} free {unit.noun_for(need)}"
 
 
 class NodeCheck(Record):
@@ -144,19 +151,21 @@ class NodeCheck(Record):
         scheduler = self.scheduler_for(pods[0])
         if Ability.BATCH in scheduler.abilities:
             return None  # a batch scheduler does not decide pod by pod
-        decisions = scheduler.decisions()
+        decisions = scheduler.new_decision_cache()
         # The pods in `first` get negative numbers, so `number` counts the placed ones of `pods`.
         for number, planned in enumerate((*first, *pods), -len(first)):
             pod, claims = with_claims(planned, cluster.snapshot)
             cluster = cluster.with_objects(claims) if claims else cluster
             view = cluster.view(pod)
-            if winners := decisions.decide(view, cluster).winners:
+            if winners := decisions.decide(view, cluster).best_nodes:
                 cluster = scheduler.bind(view, cluster, winners[0])
             elif number >= 0:
                 attempt = scheduler.attempt(view, cluster)
-                if attempt.held is not None or decision_of(attempt).unknown_reason:
+                if attempt.pre_enqueue_rejection is not None or decision_of(attempt).unknown_reason:
                     return None  # the scheduler does not try the pod, or its result is unknown
-                scale_up = self.scale_up and self.scale_up(cluster.with_waiting(view))
-                evidence = Evidence(attempt, cluster, replay_autoscaler=scale_up, planned=True)
+                scale_up = self.scale_up and self.scale_up(cluster.with_pending_pod(view))
+                evidence = Evidence(
+                    attempt, cluster, replay_autoscaler=scale_up, is_from_unapplied_manifest=True
+                )
                 return NodeFit(len(pods), number, evidence)
         return NodeFit(len(pods), len(pods))

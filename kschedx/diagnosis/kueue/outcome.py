@@ -35,11 +35,11 @@ def admission_outcome(
     `evicted_keys` names the Workloads that Kueue evicts because of the change.
     """
     # A Deployment has one Workload for each pod. `siblings` are those that still lack quota.
-    pod_count = len(after.siblings) if len(after.siblings) > 1 else after.queued.pod_count
-    evicted = tuple(dict.fromkeys(map(after.name, evicted_keys)))
+    pod_count = len(after.siblings) if len(after.siblings) > 1 else after.queued_job.pod_count
+    evicted = tuple(dict.fromkeys(map(after.describe_workload, evicted_keys)))
     end_state = QueueEndState(AdmissionStage.WAITS, evicted=evicted)
     outcome = Outcome(
-        workload=ObjectName(*after.queued.owner),
+        workload=ObjectName(*after.queued_job.owner),
         wanted=pod_count,
         ready=0,
         ready_before=0,
@@ -54,16 +54,16 @@ def admission_outcome(
     # For a job that is not submitted yet, the question is only whether it can be admitted once
     # the other jobs have ended.
     ignores_other_jobs = after.ignores_other_jobs
-    if not ignores_other_jobs and (not after.waits or after.admitted_later):
+    if not ignores_other_jobs and (not after.waits_for_quota or after.is_admitted_after_evictions):
         return _outcome_with_quota(outcome, end_state, after)
     if (
         ignores_other_jobs
         and not diagnosis.is_permanent
-        and (after.current_attempt or not after.waits)
+        and (after.current_attempt or not after.waits_for_quota)
     ):
         stop = None
-        if after.fit and after.fit.unplaced:
-            stop = Stop(StopCode.NO_NODE, reason=after.fit.reason)
+        if after.node_fit and after.node_fit.unplaced_evidence:
+            stop = Stop(StopCode.NO_NODE, reason=after.node_fit.reason)
         end_state = replace(end_state, stage=AdmissionStage.ADMISSIBLE)
         return replace(outcome, stop=stop, queue=end_state)
     end_state = replace(end_state, waits_for_turn=isinstance(diagnosis, QuotaUsed))
@@ -75,13 +75,17 @@ def _outcome_with_quota(
     outcome: Outcome, end_state: QueueEndState, after: AdmissionEvidence
 ) -> Outcome:
     """Complete the outcome of a job that gets quota: count the pods that get quota and nodes."""
-    stage = AdmissionStage.QUOTA_RESERVED if after.verdict.checks else AdmissionStage.ADMITTED
+    stage = (
+        AdmissionStage.QUOTA_RESERVED if after.verdict.admission_checks else AdmissionStage.ADMITTED
+    )
     admitted_count = sum(pod_set.count for pod_set in after.assignment)
     stop = None
     if len(after.siblings) > 1:
         # Each pod has a Workload of its own, so the quota may suffice for only some pods.
         admitted = [
-            workload for workload in after.siblings if not after.evidence_about(workload.key).waits
+            workload
+            for workload in after.siblings
+            if not after.evidence_about(workload.key).waits_for_quota
         ]
         admitted_count = max(1, len(admitted))
         if admitted_count < outcome.waiting:
@@ -89,17 +93,20 @@ def _outcome_with_quota(
         if len(admitted) > 1:
             # Check the nodes for the newest Workload, whose pod is placed after all the others.
             newest = max(admitted, key=lambda workload: workload.metadata.creation_timestamp or "")
-            after = replace(after, queued=replace(after.queued, workload=newest))
+            after = replace(after, queued_job=replace(after.queued_job, workload=newest))
 
-    fit = after.fit
+    fit = after.node_fit
     placed = 0
     if fit is not None:
-        unplaced_count = fit.wanted - fit.placed
+        unplaced_count = fit.pod_count - fit.placed_count
         placed = admitted_count - unplaced_count
-        if fit.unplaced:
+        if fit.unplaced_evidence:
             stop = Stop(StopCode.NO_NODE, reason=fit.reason)
         end_state = replace(
-            end_state, nodes_checked=True, rescue=fit.rescue_clause, preempts=fit.preempts
+            end_state,
+            nodes_checked=True,
+            rescue=fit.rescue_clause,
+            is_rescue_by_preemption=fit.preempts,
         )
     end_state = replace(end_state, stage=stage, admitted=admitted_count)
     return replace(

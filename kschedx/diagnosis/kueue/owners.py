@@ -48,7 +48,7 @@ class QueuedJob(Record):
     """The object by which people know the job, such as a Job, or the Deployment of a gated pod."""
     workload: KueueWorkload | None
     """Kueue's Workload for the job; None if Kueue has made none."""
-    item: Object | None = None
+    owner_object: Object | None = None
     """The object that `owner` names; None if the snapshot lacks it."""
     pods: tuple[Pod, ...] = ()
     """The job's pods that have not ended."""
@@ -56,7 +56,7 @@ class QueuedJob(Record):
     """The apiVersion in the Workload's reference to its owner; empty if that was not used."""
 
     @property
-    def target(self) -> str:
+    def why_argument(self) -> str:
         """The name to pass to `kschedx why`."""
         return f"{self.owner.kind.lower()}/{self.owner.namespace}/{self.owner.name}"
 
@@ -72,7 +72,7 @@ class QueuedJob(Record):
             return sum(wanted_counts(self.workload).values())
         if self.pods:
             return len(self.pods)
-        item = self.item
+        item = self.owner_object
         return item.resumed().replicas if isinstance(item, Workload) else 0
 
     @property
@@ -89,7 +89,7 @@ class QueuedJob(Record):
         # stay suspended in this one.
         if workload.finished or workload.status.admission_checks:
             return False
-        return is_suspended(self.item) or self.is_gated
+        return is_suspended(self.owner_object) or self.is_gated
 
     @property
     def is_gated(self) -> bool:
@@ -101,7 +101,7 @@ class QueuedJob(Record):
         """The metadata in which Kueue looks for its labels: the first pod's, else the owner's."""
         if self.pods:
             return self.pods[0].metadata
-        return (self.item or Object()).metadata
+        return (self.owner_object or Object()).metadata
 
 
 class QueuedJobIndex:
@@ -143,7 +143,9 @@ class QueuedJobIndex:
         """The suspended Jobs and the gated pods that wait for Kueue, but have no Workload."""
         linked = self.by_key.values()
         owners_with_workload = {
-            queued.owner for queued in linked if queued.item or not queued.integration.suspends
+            queued.owner
+            for queued in linked
+            if queued.owner_object or not queued.integration.suspends
         }
         jobs = []
         for job in self.snapshot.all(Job).values():

@@ -85,7 +85,7 @@ class Actor(Record):
     """The component that should provide a need, and what was found of it in the cluster."""
 
     need: Need
-    known: KnownActor
+    known_product: KnownActor
     """The entry in the table of well-known products; an empty one if the product is unknown."""
     state: ActorState
     program: Program | None = None
@@ -104,7 +104,7 @@ class Actor(Record):
     @property
     def name(self) -> str:
         """The actor's name in a sentence, such as "Karpenter" or "the driver x"."""
-        return self.known.name or self.need.duty.actor.format(self.need.name)
+        return self.known_product.name or self.need.duty.actor.format(self.need.name)
 
     @property
     def on_node(self) -> str:
@@ -140,14 +140,14 @@ def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
     kind = NeedKind.DECISION if need.kind is NeedKind.EVICTION else need.kind
     known = known_actor(kind, need.name)
     unidentified = Actor(need, known, ActorState.UNKNOWN, lease=_lease_of(need, known, cluster))
-    if known.name and not known.pods:
+    if known.name and not known.workload_name_pattern:
         return unidentified  # a well-known product that has no pods to look for
 
     search = _SPECIAL_SEARCHES.get(need.kind, _search_by_name)
     matches = list(search(unidentified, asker, snapshot))
     if not matches:
-        all_pods_read = snapshot.only_namespace is None and snapshot.read(Pod, "kube-system")
-        would_be_found = bool(known.pods) or _is_overdue_startup_taint(need)
+        all_pods_read = snapshot.only_namespace is None and snapshot.was_read(Pod, "kube-system")
+        would_be_found = bool(known.workload_name_pattern) or _is_overdue_startup_taint(need)
         if would_be_found and all_pods_read and not (known.may_be_hidden or snapshot.redacted):
             return replace(unidentified, state=ActorState.ABSENT)
         return unidentified
@@ -157,7 +157,7 @@ def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
     if worst.state is ActorState.READY and worst.certainty is not Certainty.SEEN:
         # A healthy program with a similar name does not show that the real actor is healthy.
         worst = replace(worst, state=ActorState.UNKNOWN, pod=None)
-    removes_the_taint = bool(known.remover) and asker.name.startswith(known.remover)
+    removes_the_taint = bool(known.taint_remover) and asker.name.startswith(known.taint_remover)
     is_part_of_actor = removes_the_taint or any(
         candidate.includes_waiting_pod for candidate in candidates
     )
@@ -195,7 +195,7 @@ def _is_overdue_startup_taint(need: Need) -> bool:
 
     An agent that runs where kschedx cannot see it would have removed the taint by then.
     """
-    if need.kind is not NeedKind.TAINT or not need.overdue:
+    if need.kind is not NeedKind.TAINT or not need.is_overdue:
         return False
     return is_startup_taint(need.name) and TEMPORARY_TAINT_WORDS.search(need.name) is not None
 
@@ -235,7 +235,7 @@ def _with_state(actor: Actor, waiting_pod: Pod, cluster: ClusterView) -> Actor:
     is_stand_in = not waiting_pod.metadata.uid
     if not pods and is_stand_in and waiting_pod.key == f"{program.namespace}/{program.name}":
         return replace(actor, includes_waiting_pod=True)
-    if actor.includes_waiting_pod or not cluster.snapshot.read(Pod, program.namespace):
+    if actor.includes_waiting_pod or not cluster.snapshot.was_read(Pod, program.namespace):
         return actor  # its state stays UNKNOWN: the missing pod may be the waiting one, or unread
     actor = replace(actor, pod=next(iter(pods), None), node=need.nodes[0] if nodes_in_need else "")
     if program.workload and program.workload.one_per_node:
@@ -273,7 +273,7 @@ def _also_waits_for_network(pod: Pod, need: Need) -> bool:
 def _lease_of(need: Need, known: KnownActor, cluster: ClusterView) -> Lease | None:
     """Return the Lease with which the actor elects its leader; None if none is found."""
     snapshot = cluster.snapshot
-    name = known.lease
+    name = known.lease_name
     if not name and not need.duty.per_node:
         # Provisioners and schedulers name their Lease after what they provide: the driver
         # ebs.csi.aws.com has the Lease ebs-csi-aws-com.
@@ -297,13 +297,13 @@ def _lease_of(need: Need, known: KnownActor, cluster: ClusterView) -> Lease | No
 def _search_by_name(actor: Actor, waiting_pod: Pod, snapshot: Snapshot) -> Iterator[_Match]:
     """Yield the programs that match by traces of their work, a known name, or the need's words."""
     need = actor.need
-    known = actor.known
+    known = actor.known_product
     programs = _possible_programs(actor, snapshot)
     identities = _identities_used_by(actor, snapshot)
     should_be_per_node = need.duty.per_node and known.per_node
-    scores = {} if known.lease else word_scores(need.name, programs, waiting_pod)
+    scores = {} if known.lease_name else word_scores(need.name, programs, waiting_pod)
     role_words = need.duty.words.split()  # such as "provisioner" for a volume
-    known_names = re.compile(known.pods) if known.pods else None
+    known_names = re.compile(known.workload_name_pattern) if known.workload_name_pattern else None
     spec_may_tell = need.kind in (NeedKind.NETWORK, NeedKind.TAINT)
     for index, program in enumerate(programs):
         word_score = scores.get(index, 0)
@@ -332,7 +332,7 @@ def _search_by_name(actor: Actor, waiting_pod: Pod, snapshot: Snapshot) -> Itera
 def _possible_programs(actor: Actor, snapshot: Snapshot) -> list[Program]:
     """Return the programs that keep running, without those that are known not to be the actor."""
     programs = long_running_programs(snapshot)
-    if lookalikes := actor.known.excluded_pods:
+    if lookalikes := actor.known_product.excluded_pods:
         programs = [program for program in programs if not re.search(lookalikes, program.name)]
     if actor.need.kind is NeedKind.PODS:  # a database is not its own operator
         programs = [program for program in programs if not program.is_made_by(actor.need.name)]
@@ -396,7 +396,9 @@ def _writers_of_domain(domain: str, snapshot: Snapshot) -> set[str]:
 
 def _is_about_gate(event: Event, gate: str) -> bool:
     phrases = phrases_in(event.message)
-    return any(phrase.meaning is Meaning.GATE and phrase.names == (gate,) for phrase in phrases)
+    return any(
+        phrase.meaning is Meaning.GATE and phrase.object_names == (gate,) for phrase in phrases
+    )
 
 
 def _search_behind_service(actor: Actor, waiting_pod: Pod, snapshot: Snapshot) -> Iterator[_Match]:

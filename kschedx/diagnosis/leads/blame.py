@@ -86,7 +86,7 @@ def lead_about_idle_actor(actor: Actor, evidence: Evidence) -> Lead:
     lease = actor.lease
     rows: list[Row] = []
     if pod is not None:
-        text = f"pod {evidence.name(pod.key)}{actor.on_node} is Ready"
+        text = f"pod {evidence.relative_name(pod.key)}{actor.on_node} is Ready"
         rows.append(Row(Label.FOUND, text, source=Origin.of(pod, "status")))
     # The identity of a Lease's holder is often "NAME_ID".
     if lease is not None and (holder := lease.spec.holder_identity.partition("_")[0]):
@@ -96,7 +96,7 @@ def lead_about_idle_actor(actor: Actor, evidence: Evidence) -> Lead:
     if rows:
         return _lead_about_silent_actor("actor-idle", actor, evidence, "runs but is overdue", *rows)
     # Neither a pod nor a Lease of the actor was found, so all that is known is that it is late.
-    if Lease.kind_name in evidence.snapshot.unread and not actor.need.duty.per_node:
+    if Lease.kind_name in evidence.snapshot.unreadable_kinds and not actor.need.duty.per_node:
         rows.append(Row(Label.UNSURE, f"whether {actor.name} has a leader: Leases were not read"))
     lead = _lead_about_silent_actor("actor-unknown", actor, evidence, "is overdue", *rows)
     return replace(lead, certainty=Certainty.POSSIBLE)
@@ -115,7 +115,9 @@ def lead_about_deadlock(actor: Actor, evidence: Evidence) -> Lead | None:
     name = program.title()
     lead = Lead("actor-waits-for-itself", name, f"{name} waits for itself", actor.certainty)
     lead = replace(
-        lead, key=f"{program.namespace}/{program.name}", facts=LeadFacts(evidence, actor=actor)
+        lead,
+        subject_key=f"{program.namespace}/{program.name}",
+        facts=LeadFacts(evidence, actor=actor),
     )
     if actor.certainty is not Certainty.SEEN:
         return replace(lead, message=f"{name} may wait for itself", need=need.kind)
@@ -124,8 +126,8 @@ def lead_about_deadlock(actor: Actor, evidence: Evidence) -> Lead | None:
         lead,
         message="the webhook blocks its own pods" if is_webhook else lead.message,
         need=need.kind,
-        in_headline=True,
-        wanted=need.wanted,
+        is_in_headline=True,
+        need_clause=need.wanted,
         outlook=STAYS,
     )
 
@@ -136,17 +138,17 @@ def unregistered_machine_leads(evidence: Evidence) -> Iterator[Lead]:
     Such machines matter only if the cluster has no nodes at all, or if a scale-up is overdue.
     """
     cluster = evidence.cluster
-    is_scale_up_overdue = evidence.scale_up is not None and evidence.scale_up.overdue
+    is_scale_up_overdue = evidence.scale_up is not None and evidence.scale_up.is_overdue
     has_no_nodes = not cluster.nodes and "no nodes available" in quoted_reason(evidence.pod)
     has_no_nodes |= evidence.situation is Situation.NO_NODES
     if not (is_scale_up_overdue or has_no_nodes):
         return
-    unregistered = partial(Lead, "node-unregistered", certainty=Certainty.SEEN, in_headline=True)
+    unregistered = partial(Lead, "node-unregistered", certainty=Certainty.SEEN, is_in_headline=True)
     for name, report in missing_machines(cluster, starting=True):
         if not name:  # Cluster Autoscaler only counts its unregistered instances
             lead = unregistered("an instance", "an instance has not registered")
             outlook = waiting_outlook("a new node has joined")
-            lead = replace(lead, wanted=DUTIES[NeedKind.NODE].wanted, outlook=outlook)
+            lead = replace(lead, need_clause=DUTIES[NeedKind.NODE].wanted, outlook=outlook)
         elif has_no_nodes:
             lead = unregistered(f"Node {name}", f"{name} has a Lease but no Node")
         else:
@@ -168,8 +170,8 @@ def _lead_about_silent_actor(
     """
     need = actor.need
     name = actor.name
-    if need.overdue:
-        text = f"{name} has had {format_age(need.waited or 0)} to {need.task}"
+    if need.is_overdue:
+        text = f"{name} has had {format_age(need.waited_seconds or 0)} to {need.actor_task}"
         # The headline says for how long a scheduler has been silent.
         rows = Row(Label.FOUND, text, is_detail=need.kind is NeedKind.DECISION), *rows
     return Lead(
@@ -179,11 +181,11 @@ def _lead_about_silent_actor(
         Certainty.SEEN,
         need=need.kind,
         rows=rows,
-        in_headline=True,
-        wanted=need.wanted,
+        is_in_headline=True,
+        need_clause=need.wanted,
         outlook=waiting_outlook(f"{name} works"),
         facts=LeadFacts(evidence, actor=actor),
-        state=state if name == need.name else "",
+        state_text=state if name == need.name else "",
     )
 
 
@@ -204,24 +206,24 @@ def _lead_about_broken_program(
         actor.certainty,
         need=need.kind,
         source=report.source,
-        key=f"{program.namespace}/{program.name}",
+        subject_key=f"{program.namespace}/{program.name}",
         rows=(report,),
         facts=LeadFacts(evidence, actor=actor),
-        in_headline=True,
-        wanted=need.wanted,
-        state=state if name == need.name else "",
+        is_in_headline=True,
+        need_clause=need.wanted,
+        state_text=state if name == need.name else "",
     )
     if actor.certainty is not Certainty.SEEN:
         return lead
-    role_row = Row(Label.WHY, f"{name} should {need.task}", is_detail=True)
+    role_row = Row(Label.WHY, f"{name} should {need.actor_task}", is_detail=True)
     return replace(lead, rows=(report, role_row), outlook=waiting_outlook(f"{name} works"))
 
 
 def actor_title(actor: Actor, program: Program) -> str:
     """Return the well-known name of an actor, or else that of its workload."""
     # Of the well-known products, only those that elect a leader with a Lease go by their name.
-    is_well_known = actor.known.lease and actor.certainty is Certainty.SEEN
-    return actor.known.name if is_well_known else program.title()
+    is_well_known = actor.known_product.lease_name and actor.certainty is Certainty.SEEN
+    return actor.known_product.name if is_well_known else program.title()
 
 
 def _lead_about_broken_pod(
@@ -244,7 +246,7 @@ def _lead_about_broken_pod(
     if followed is None:
         return lead_with_row(row)
     if isinstance(followed, str):  # "circle": that pod is already being investigated
-        return replace(lead_with_row(row), code=CIRCLE, in_headline=False)
+        return replace(lead_with_row(row), code=CIRCLE, is_in_headline=False)
     # A state such as "cannot pull its image" says enough, but "is Pending" calls for a reason.
     adds_reason = fault.kind is FaultKind.PENDING and followed.is_sure
     if adds_reason:
@@ -252,7 +254,7 @@ def _lead_about_broken_pod(
     lead = _with_diagnosis_behind(lead_with_row(row), followed, in_headline=adds_reason)
     calendar = evidence.cluster.calendar
     progress = pod.spec.node_name and StartProgress.of(pod, evidence.snapshot, calendar)
-    if progress and progress.is_starting_normally and progress.seconds:
+    if progress and progress.is_starting_normally and progress.seconds_on_node:
         return _as_merely_starting(lead)
     return lead
 
@@ -264,7 +266,7 @@ def _cause_row(symptom: str, cause: Lead) -> Row:
 def _as_merely_starting(lead: Lead) -> Lead:
     """Turn the lead about a broken actor into a mere hint, because its pod is still starting."""
     outlook = waiting_outlook(f"the new pod of {lead.subject} has started")
-    lead = replace(lead, code="actor-starting", certainty=Certainty.POSSIBLE, in_headline=False)
+    lead = replace(lead, code="actor-starting", certainty=Certainty.POSSIBLE, is_in_headline=False)
     return replace(lead, outlook=outlook)
 
 
@@ -274,8 +276,8 @@ def _with_diagnosis_behind(lead: Lead, followed: ActorFindings, *, in_headline: 
     `in_headline` says whether that diagnosis belongs in the answer's first sentence too.
     """
     further_leads = tuple(further for further in followed.lead.because if further.code != CIRCLE)
-    diagnosis = replace(followed.lead, because=further_leads, in_headline=in_headline)
-    facts = lead.facts and replace(lead.facts, followed=followed.traced)
+    diagnosis = replace(followed.lead, because=further_leads, is_in_headline=in_headline)
+    facts = lead.facts and replace(lead.facts, actor_diagnosis=followed.traced)
     lead = replace(lead, because=(diagnosis,), facts=facts)
     return (
         replace(lead, rows=(*lead.rows, *lead.next_actor_lead.rows))
@@ -313,12 +315,12 @@ def _lead_about_missing_pod(
             row = _cause_row(f"{name} has no pod", followed.lead)
             return _with_diagnosis_behind(make_lead(no_pod, row), followed, in_headline=True)
         lead = make_lead(no_pod, Row(Label.FOUND, f"{name} {no_pod}", is_detail=True))
-    if actor.need.certain:  # the nodes are meant to have the actor's pod
+    if actor.need.is_expected_on_nodes:  # the nodes are meant to have the actor's pod
         return lead
     # The actor may avoid these nodes on purpose, so the lead is only a doubt.
     doubt = Row(Label.UNSURE, f"{lead.message}, which may be the cause")
     lead = replace(lead, rows=(doubt, *(row.as_detail() for row in lead.rows)))
-    return replace(lead, certainty=Certainty.POSSIBLE, in_headline=False, outlook=None)
+    return replace(lead, certainty=Certainty.POSSIBLE, is_in_headline=False, outlook=None)
 
 
 def misspelt_taint(daemon_set: Workload, node: NodeView, evidence: Evidence) -> MeantTaint | None:

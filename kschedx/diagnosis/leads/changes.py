@@ -97,10 +97,10 @@ def _deciding_fields(evidence: Evidence) -> Iterator[str]:
         yield from (
             paths for kind, paths in _PATHS_BY_REJECTION.items() if evidence.causes.all(kind)
         )
-        for cause in evidence.causes.examples(room.InsufficientResource):
+        for cause in evidence.causes.distinct_causes(room.InsufficientResource):
             yield rf"\bresources\.\w+\.{re.escape(cause.resource)}$"
-    elif evidence.progress is not None or not evidence.pod.pending:
-        symptom = evidence.progress.symptom if evidence.progress is not None else None
+    elif evidence.start_progress is not None or not evidence.pod.pending:
+        symptom = evidence.start_progress.symptom if evidence.start_progress is not None else None
         patterns = (
             paths
             for reasons, paths in _PATHS_BY_ERROR.items()

@@ -123,9 +123,9 @@ def lead_about_similar_name(need: Need, evidence: Evidence) -> Lead | None:
         f"{'the key' if kind == 'key' else kind} {meant} exists",
         Certainty.PROBABLE,
         rows=(Row(Label.FOUND, f"{user} uses {meant}"),) if user else (),
-        in_headline=True,
+        is_in_headline=True,
         facts=LeadFacts(
-            evidence, meant=MeantValue(kind, missing_name, meant, _REFERENCE_POINTERS[kind])
+            evidence, meant_value=MeantValue(kind, missing_name, meant, _REFERENCE_POINTERS[kind])
         ),
     )
 
@@ -177,7 +177,7 @@ def leads_from_comparisons(evidence: Evidence, diagnosis: Diagnosis) -> Iterator
         return
 
     pod = evidence.pod
-    progress = evidence.progress
+    progress = evidence.start_progress
     if progress is not None:  # the pod is Pending on a node
         is_stuck = not progress.is_starting_normally
     else:
@@ -246,7 +246,7 @@ def _lead_about_faulty_node(progress: StartProgress, evidence: Evidence) -> Lead
         f"other new pods on {node.name} fail too",
         Certainty.PROBABLE,
         rows=(Row(Label.FOUND, here), Row(Label.FOUND, elsewhere)),
-        in_headline=True,
+        is_in_headline=True,
         facts=LeadFacts(evidence, node=node.name),
     )
 
@@ -309,10 +309,10 @@ def _lead_about_outdated_pod(owner: Templated | None, evidence: Evidence) -> Lea
         rows=(
             Row(Label.WHY, f"{name} has since {_describe_changes(changes)}, but keeps this pod"),
         ),
-        in_headline=True,
+        is_in_headline=True,
         outlook=STAYS,
         facts=LeadFacts(evidence, outdated),
-        key=pod.key,
+        subject_key=pod.key,
     )
 
 
@@ -385,7 +385,7 @@ def _lead_about_last_change(
     if not (is_about_new_pod and is_under_way) or any(pod.ready for pod in new_pods):
         return None
 
-    symptom = evidence.progress.symptom if evidence.progress is not None else None
+    symptom = evidence.start_progress.symptom if evidence.start_progress is not None else None
     error_text = f"{facts_text} {symptom.text if symptom else ''}"
     changes = suspect_changes(template_facts(owner, snapshot).changes, evidence, error_text)
     if not changes:
@@ -420,9 +420,14 @@ def _lead_about_last_change(
         f"{revision} {changes[0].message}",
         blame.certainty,
         rows=rows,
-        in_headline=blame.in_headline,
-        key=object_key(owner),
-        facts=LeadFacts(evidence, owner, meant=correction, is_scheduled=not rollout.gets_no_node()),
+        is_in_headline=blame.in_headline,
+        subject_key=object_key(owner),
+        facts=LeadFacts(
+            evidence,
+            owner,
+            meant_value=correction,
+            has_scheduled_new_pod=not rollout.gets_no_node(),
+        ),
     )
 
 
@@ -474,7 +479,12 @@ def _leads_about_waiting_rollout(owner: Templated | None, evidence: Evidence) ->
         message = f"the rollout of {resource} waits for this pod, and keeps {old_pods}"
         rows = (Row(Label.FOUND, message),)
         yield Lead(
-            "rollout-waits", f"{resource.kind} {key}", message, Certainty.SEEN, rows=rows, key=key
+            "rollout-waits",
+            f"{resource.kind} {key}",
+            message,
+            Certainty.SEEN,
+            rows=rows,
+            subject_key=key,
         )
 
 

@@ -35,11 +35,11 @@ class LeadFacts(Record):
     """The object that is at fault, or that reports the fault."""
     node: str = ""
     actor: Actor | None = None
-    followed: TracedDiagnosis | None = None
+    actor_diagnosis: TracedDiagnosis | None = None
     """Why the actor's pod is Pending, or why it has none."""
-    meant: MeantValue | None = None
+    meant_value: MeantValue | None = None
     """A wrong value in the pod's spec, with the value that was probably meant."""
-    is_scheduled: bool = False
+    has_scheduled_new_pod: bool = False
     """Whether a pod of the new revision has got a node."""
 
 
@@ -61,17 +61,17 @@ class Lead(Record):
     """The field that reports `message`; null if it is derived."""
     rows: Hidden[tuple[Row, ...]] = ()
     """The lines that the lead adds to the answer. Without any, only --details lists the lead."""
-    in_headline: Hidden[bool] = False
+    is_in_headline: Hidden[bool] = False
     """Whether the lead is sure and important enough for the answer's first sentence."""
-    key: Hidden[str] = ""
+    subject_key: Hidden[str] = ""
     """The subject as "namespace/name", if it is a pod or can own pods."""
-    wanted: Hidden[str] = ""
+    need_clause: Hidden[str] = ""
     """The clause that stands for the diagnosis in the headline, such as "it needs a new node"."""
     outlook: Hidden[Outlook | None] = None
     """What happens if nobody acts. It replaces the outlook of the diagnosis."""
     facts: Hidden[LeadFacts | None] = None
     """The objects that the lead is about; None for a mere remark, which calls for no action."""
-    state: Hidden[str] = ""
+    state_text: Hidden[str] = ""
     """`message` without its subject, such as "keeps crashing".
 
     It is set only if the actor has the same name as the need, as an autoscaler does.
@@ -90,12 +90,12 @@ class Lead(Record):
     def chain(self) -> tuple[Lead, ...]:
         """This lead and those behind it, as far as they are sure enough for a headline."""
         for reason in self.because:
-            if reason.in_headline:
+            if reason.is_in_headline:
                 return self, *reason.chain
         return (self,)
 
     @property
-    def deepest(self) -> Lead:
+    def deepest_actor_lead(self) -> Lead:
         """The last lead of the chain that is about an actor, or else this one."""
         return next((lead for lead in reversed(self.chain) if lead.need), self)
 
@@ -103,7 +103,7 @@ class Lead(Record):
     def next_actor_lead(self) -> Lead | None:
         """The lead about what this lead's broken actor waits for in turn; None if there is none."""
         leads = (lead for diagnosis in self.because for lead in diagnosis.because)
-        return next((lead for lead in leads if lead.in_headline or lead.need), None)
+        return next((lead for lead in leads if lead.is_in_headline or lead.need), None)
 
     def without_facts(self) -> Lead:
         """Return the lead without `facts`, so that a report does not keep the cluster in memory."""
@@ -122,7 +122,7 @@ class TracedDiagnosis(Record, dict=True):
     @cached_property
     def decisive_lead(self) -> Lead | None:
         """The lead that the answer's first sentence is about; None if no lead is sure enough."""
-        return next((lead for lead in self.leads if lead.in_headline), None)
+        return next((lead for lead in self.leads if lead.is_in_headline), None)
 
     @property
     def is_stuck(self) -> bool:

@@ -53,10 +53,17 @@ def general_needs(evidence: Evidence) -> Iterator[Need]:
     # A scheduler sets this condition at its first attempt.
     is_untried = not pod.condition("PodScheduled")
     if situation is Situation.PREEMPTION_WILL_HELP:
-        yield Need(NeedKind.EVICTION, scheduler, waited=_seconds_preemption_was_possible(evidence))
-    elif evidence.waited_seconds and is_untried and evidence.attempt.held is None:
-        # A pod that is `held`, as by a gate, is not meant to be tried yet.
-        yield Need(NeedKind.DECISION, scheduler, waited=evidence.waited_seconds, certain=False)
+        yield Need(
+            NeedKind.EVICTION, scheduler, waited_seconds=_seconds_preemption_was_possible(evidence)
+        )
+    elif evidence.waited_seconds and is_untried and evidence.attempt.pre_enqueue_rejection is None:
+        # A pod that is `pre_enqueue_rejection`, as by a gate, is not meant to be tried yet.
+        yield Need(
+            NeedKind.DECISION,
+            scheduler,
+            waited_seconds=evidence.waited_seconds,
+            is_expected_on_nodes=False,
+        )
     if situation in LACKS_A_NODE:
         if not evidence.ignores_autoscaler:
             yield from _needs_for_new_node(evidence)
@@ -69,7 +76,7 @@ def finalizer_needs(item: Object, evidence: Evidence) -> Iterator[Need]:
     waited = evidence.seconds_since(item.metadata.deletion_timestamp)
     for name in item.metadata.finalizers:
         if "/" in name and not _KUBERNETES_DOMAIN.search(name):
-            yield Need(NeedKind.FINALIZER, name, waited=waited)
+            yield Need(NeedKind.FINALIZER, name, waited_seconds=waited)
 
 
 def _seconds_preemption_was_possible(evidence: Evidence) -> int | None:
@@ -88,19 +95,37 @@ def _needs_for_new_node(evidence: Evidence) -> Iterator[Need]:
     scale_up = evidence.scale_up
     waited = evidence.waited_seconds
     if scale_up is not None:
-        # `overdue` means that the autoscaler should have begun to add the node long ago.
-        if scale_up.overdue or scale_up.adds:
-            yield Need(NeedKind.NODE, scale_up.autoscaler, waited=waited if scale_up.overdue else 0)
-        elif scale_up.undecided or scale_up.retries or (scale_up.node and scale_up.node.starting):
-            yield Need(NeedKind.NODE, scale_up.autoscaler, waited=waited, certain=False)
+        # `is_overdue` means that the autoscaler should have begun to add the node long ago.
+        if scale_up.is_overdue or scale_up.adds:
+            yield Need(
+                NeedKind.NODE,
+                scale_up.autoscaler,
+                waited_seconds=waited if scale_up.is_overdue else 0,
+            )
+        elif (
+            scale_up.is_undecided
+            or scale_up.will_retry
+            or (scale_up.node and scale_up.node.starting)
+        ):
+            yield Need(
+                NeedKind.NODE,
+                scale_up.autoscaler,
+                waited_seconds=waited,
+                is_expected_on_nodes=False,
+            )
     elif evidence.situation is Situation.FULL_NOW and not is_one_per_node(evidence.pod):
         # An autoscaler that cannot be replayed, such as an old one, still says why it adds no node.
         deployment_names = [item.name for item in evidence.snapshot.all(Deployment).values()]
         # So its silence counts against it, but only if the events were read.
-        events_were_read = evidence.snapshot.read(Event, evidence.pod.namespace)
+        events_were_read = evidence.snapshot.was_read(Event, evidence.pod.namespace)
         for autoscaler in KNOWN_ACTORS[NeedKind.NODE]:
-            if any(re.search(autoscaler.pods, name) for name in deployment_names):
-                yield Need(NeedKind.NODE, autoscaler.name, waited=waited, certain=events_were_read)
+            if any(re.search(autoscaler.workload_name_pattern, name) for name in deployment_names):
+                yield Need(
+                    NeedKind.NODE,
+                    autoscaler.name,
+                    waited_seconds=waited,
+                    is_expected_on_nodes=events_were_read,
+                )
 
 
 def _needs_for_agents(evidence: Evidence) -> Iterator[Need]:
@@ -108,10 +133,10 @@ def _needs_for_agents(evidence: Evidence) -> Iterator[Need]:
 
     A node counts only if agents could remove all of its reasons to reject the pod.
     """
-    grouped = evidence.attempt.grouped
+    grouped = evidence.attempt.grouped_traces
     groups_by_need: dict[tuple[NeedKind, str], list[AlikeNodes]] = {}
     for group in grouped.alike:
-        needs = [_agent_work_for(cause) for cause in group.example.causes]
+        needs = [_agent_work_for(cause) for cause in group.first_trace.causes]
         if not all(needs):
             continue
         for kind_and_name in filter(None, needs):
@@ -126,7 +151,7 @@ def _needs_for_agents(evidence: Evidence) -> Iterator[Need]:
         other_selector_keys = node_selector.keys() - {name, _OS_LABEL}
         are_singled_out = len(evidence.cluster.nodes) == 1 or bool(other_selector_keys)
         certain = are_among_best and (are_singled_out or kind is NeedKind.TAINT)
-        yield Need(kind, name, nodes, certain=certain)
+        yield Need(kind, name, nodes, is_expected_on_nodes=certain)
 
 
 def _agent_work_for(cause: Cause) -> tuple[NeedKind, str] | None:

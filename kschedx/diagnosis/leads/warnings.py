@@ -2,7 +2,7 @@
 
 A "lead" is a finding that may explain why the pod is stuck. The leads here are only what the
 cluster itself reports, such as a Warning on the pod's claim, or a node that is not Ready. A lead
-with `in_headline` may appear in the answer's first sentence.
+with `is_in_headline` may appear in the answer's first sentence.
 """
 
 from collections.abc import Collection, Iterable, Iterator
@@ -52,16 +52,16 @@ def unready_node_leads(evidence: Evidence) -> Iterator[Lead]:
 
     A node that only lacks its network is left to the lead about the network plugin.
     """
-    progress = evidence.progress
+    progress = evidence.start_progress
     node = evidence.snapshot.get(Node, evidence.pod.spec.node_name)
     if node is None or progress is None:
         return
-    if progress.node_ready != "False" or progress.is_starting_normally:
+    if progress.node_ready_status != "False" or progress.is_starting_normally:
         return
     has_symptom = progress.container is not None or progress.setup_failure is not None
     if has_symptom and not node.lacks_network and (fault := fault_of(node, evidence.cluster)):
         lead = _lead_from_fault("condition", node, fault, evidence)
-        yield replace(lead, subject=f"Node {node.name}", in_headline=True)
+        yield replace(lead, subject=f"Node {node.name}", is_in_headline=True)
 
 
 def _is_asked_about(item: Object, evidence: Evidence) -> bool:
@@ -78,8 +78,8 @@ def _lead_from_fault(code: str, item: Object, fault: Fault, evidence: Evidence) 
         f"{'it' if is_asked_about else name} {fault.state}",
         Certainty.SEEN,
         source=fault.source,
-        key=object_key(item),
+        subject_key=object_key(item),
         rows=(Row.of(Label.REPORTED, fault.clause(name)),),
-        in_headline=not isinstance(item, Node) or is_asked_about,
+        is_in_headline=not isinstance(item, Node) or is_asked_about,
         facts=LeadFacts(evidence, item),
     )

@@ -28,11 +28,11 @@ class SuspectedChange(Record):
     """A change that may be to blame for an obstacle, with what is needed to take it back."""
 
     change: BlamedChange
-    part: TemplatePart | None = None
+    template_part: TemplatePart | None = None
     """The part of the pod's own template; None for a change of other objects."""
-    added: tuple[Object, ...] = ()
+    added_objects: tuple[Object, ...] = ()
     """The objects that would not be there without the change."""
-    earlier: tuple[Object, ...] = ()
+    earlier_objects: tuple[Object, ...] = ()
     """The objects that the change has modified or deleted, as they were before."""
 
 
@@ -46,7 +46,7 @@ class Hindrance(Record):
     evidence: Evidence | None = None
     diagnosis: Diagnosis | None = None
     """The diagnosis of `evidence`."""
-    lack: StartObstacle | None = None
+    start_obstacle: StartObstacle | None = None
 
     @classmethod
     def of_refusal(cls, refusal: CreationRefusal) -> Self:
@@ -61,31 +61,36 @@ class Hindrance(Record):
     def of_preemption(cls, evidence: Evidence) -> Self:
         shortage = evidence.shortage
         room = "room"
-        if shortage is not None and shortage.resource != PODS and not shortage.is_mixed:
-            room = (
-                f"{evidence.unit(shortage.resource).amount(shortage.need(shortage.resource))} free"
-            )
+        if shortage is not None and shortage.resource != PODS and not shortage.differs_by_node:
+            room = f"{evidence.display_unit(shortage.resource).format_with_noun(shortage.requested_amount(shortage.resource))} free"
         cause = f"no node that it may use has {room}, so it evicts pods of lower priority"
         return cls(PodStage.SCHEDULING, PREEMPTS, cause)
 
     @classmethod
     def of_lack(cls, lack: StartObstacle) -> Self:
-        return cls(PodStage.START, _CANNOT_START, lack.clause, lack=lack)
+        return cls(PodStage.START, _CANNOT_START, lack.clause, start_obstacle=lack)
 
     @property
     def missing_object(self) -> RequiredObject | None:
         """The object or key that the pod lacks; None for the key of an immutable object."""
-        lack = self.lack
-        return lack.requirement if lack and not (lack.keys and lack.keys.is_immutable) else None
+        lack = self.start_obstacle
+        return (
+            lack.missing_object
+            if lack and not (lack.key_mismatch and lack.key_mismatch.is_immutable)
+            else None
+        )
 
     @property
     def key(self) -> Hashable:
         """What tells it from others of its stage, whatever the amounts are."""
         if self.refusal is not None:
             # A pod that violates one LimitRange in several ways has one obstacle.
-            return self.code, self.refusal.name or self.refusal.about
-        if self.lack is not None:
-            return self.lack.requirement or (self.lack.container, self.lack.path)
+            return self.code, self.refusal.object_name or self.refusal.object_or_resource
+        if self.start_obstacle is not None:
+            return self.start_obstacle.missing_object or (
+                self.start_obstacle.container,
+                self.start_obstacle.path,
+            )
         return self.stage
 
     def repeats(self, earlier: Self) -> bool:
@@ -95,16 +100,18 @@ class Hindrance(Record):
         if self.diagnosis and self.evidence and earlier.evidence:
             earlier_values = further_values(self.diagnosis, earlier.evidence)
             return further_values(self.diagnosis, self.evidence) == earlier_values
-        if self.lack and earlier.lack and self.lack.image:
-            return self.lack.image == earlier.lack.image  # two containers may have one image
+        if self.start_obstacle and earlier.start_obstacle and self.start_obstacle.image:
+            return (
+                self.start_obstacle.image == earlier.start_obstacle.image
+            )  # two containers may have one image
         return self.code == earlier.code and self.key == earlier.key
 
 
 class FoundObstacle(PodObstacle, kw_only=True):
     """An obstacle with the replay or the refusal behind it, which a report does not keep."""
 
-    found: Hindrance
+    hindrance: Hindrance
 
     @property
-    def reported(self) -> PodObstacle:
+    def for_report(self) -> PodObstacle:
         return PodObstacle(**{name: getattr(self, name) for name in PodObstacle.__struct_fields__})

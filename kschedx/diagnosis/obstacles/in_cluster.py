@@ -46,7 +46,7 @@ class ObstacleSearch(Record, dict=True):
         """Return the diagnosed obstacle and those behind it; none if no pod is kept from a node."""
         evidence = self.evidence
         replay = evidence.replay_pod
-        working = self._period.revision if self._period else None
+        working = self._period.last_working_revision if self._period else None
         if evidence.subject is None:
             if evidence.situation not in LACKS_A_NODE or evidence.gets_new_node:
                 return ()
@@ -62,7 +62,7 @@ class ObstacleSearch(Record, dict=True):
         from kschedx.diagnosis.diagnoses.workloads.states import SelectsNoNode
 
         # Each pod of a DaemonSet replaces the one on its node.
-        is_daemon = self.change.item.one_per_node
+        is_daemon = self.change.workload.one_per_node
         trial = PodTrial(evidence.cluster, replay, self.change, None, working, is_daemon)
         if isinstance(self.diagnosis, Refused):
             first = Hindrance.of_refusal(self.diagnosis.refusal(evidence))
@@ -108,7 +108,7 @@ class ObstacleSearch(Record, dict=True):
     def change(self) -> TemplateChange | None:
         """The workload, with its last working template if that differs; None without a workload."""
         workload = self._workload
-        revision = self._period.revision if self._period and self._own_change else None
+        revision = self._period.last_working_revision if self._period and self._own_change else None
         if workload is None or revision is None:
             return TemplateChange(workload) if workload else None
         snapshot = self.evidence.snapshot
@@ -116,7 +116,9 @@ class ObstacleSearch(Record, dict=True):
         earlier: Object = revision
         if workload.runs_to_completion:
             earlier = snapshot.get(Job, key_of(revision)) or revision
-        before, after = (template_in(item, snapshot.original(item)) for item in (earlier, workload))
+        before, after = (
+            template_in(item, snapshot.original_document(item)) for item in (earlier, workload)
+        )
         return TemplateChange.of_values(workload, before, after) or TemplateChange.of_objects(
             workload, template_of_revision(revision), earlier, snapshot
         )
@@ -125,8 +127,10 @@ class ObstacleSearch(Record, dict=True):
         suspects = list(self._changed_parts(found))
         for other in self._changes_around(found):
             change = other.change
-            blamed = BlamedChange(change.object, "", change.clause, what=change.what)
-            suspects.append(SuspectedChange(blamed, None, other.added, other.earlier))
+            blamed = BlamedChange(change.object, "", change.clause, action_text=change.action_text)
+            suspects.append(
+                SuspectedChange(blamed, None, other.added_objects, other.earlier_objects)
+            )
         return suspects
 
     def _changed_parts(self, found: Hindrance) -> Iterator[SuspectedChange]:
@@ -135,8 +139,8 @@ class ObstacleSearch(Record, dict=True):
             return
         for part in self.change.parts:
             field, what = describe_part(part, self.change, found.refusal)
-            message = ", ".join(filter(None, (f"{own.who} {what}", own.age)))
-            yield SuspectedChange(BlamedChange(own.object, field, message, what=what), part)
+            message = ", ".join(filter(None, (f"{own.subject_text} {what}", own.age_text)))
+            yield SuspectedChange(BlamedChange(own.object, field, message, action_text=what), part)
 
     def _changes_around(self, found: Hindrance) -> Iterator[Suspect]:
         if self._workload is None or self._period is None:
@@ -147,6 +151,6 @@ class ObstacleSearch(Record, dict=True):
             yield from limits.deleted_object(found.refusal)
             # A part of the template that is to blame comes first. Without one, the level is new.
             if isinstance(found.refusal, SecurityRefusal):
-                yield from limits.stricter_security()
+                yield from limits.pod_security_suspects()
         elif found.evidence is not None:
             yield from NodeChanges(found.evidence, self._period).suspects()

@@ -35,7 +35,7 @@ class BlamedChange(Record):
     """Who changes what, such as "the command changes serviceAccountName from app to ap"."""
     line: int = 0
     """The line of the script that makes the change; 0 if it does not come from a script."""
-    what: Hidden[str] = ""
+    action_text: Hidden[str] = ""
     """`message` without its subject and its time."""
 
 
@@ -49,9 +49,9 @@ class PodObstacle(Record):
     """A clause on what stops the pod."""
     culprit: tuple[BlamedChange, ...] = ()
     """The changes without which this obstacle is gone; empty if none was found."""
-    condition: Hidden[str] = ""
+    assumption_text: Hidden[str] = ""
     """What is assumed of the obstacle before, such as "even with a toleration"; else empty."""
-    parts: Hidden[tuple[TemplatePart, ...]] = ()
+    blamed_template_parts: Hidden[tuple[TemplatePart, ...]] = ()
     """The parts of the pod's own template that are in `culprit`."""
     missing_object: Hidden[RequiredObject | None] = None
     """The ConfigMap, Secret or key that the pod lacks, if that can be provided; otherwise None."""

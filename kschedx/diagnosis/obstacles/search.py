@@ -45,10 +45,12 @@ def find_obstacles(
                 found.code,
                 found.cause,
                 culprit=tuple(suspect.change for suspect in culprit),
-                condition=condition,
-                found=found,
+                assumption_text=condition,
+                hindrance=found,
                 missing_object=found.missing_object,
-                parts=tuple(suspect.part for suspect in culprit if suspect.part),
+                blamed_template_parts=tuple(
+                    suspect.template_part for suspect in culprit if suspect.template_part
+                ),
             )
         )
         if culprit:
@@ -72,7 +74,7 @@ def find_obstacles(
         found = next((each for each in remaining if each.key not in assumed_gone), None)
         if found is not None and found.stage is not stage:
             condition = _ONCE_PASSED[stage]
-        elif found is not None and found.repeats(obstacles[-1].found):
+        elif found is not None and found.repeats(obstacles[-1].hindrance):
             break  # the assumed remedy has not helped
     return tuple(obstacles)
 

@@ -59,8 +59,8 @@ class PodTrial(Record, dict=True):
 
     @cached_property
     def _workload(self) -> Workload | None:
-        parts = [suspect.part for suspect in self.taken_back if suspect.part]
-        return self.change.item_without(parts) if self.change else None
+        parts = [suspect.template_part for suspect in self.taken_back if suspect.template_part]
+        return self.change.workload_without(parts) if self.change else None
 
     @cached_property
     def _cluster(self) -> ClusterView:
@@ -103,7 +103,7 @@ class PodTrial(Record, dict=True):
             return ()
         if evidence.situation is Situation.PREEMPTION_WILL_HELP:
             # A pod that is back at its earlier template is no news, whatever it does.
-            is_news = not any(suspect.part for suspect in self.taken_back)
+            is_news = not any(suspect.template_part for suspect in self.taken_back)
             return [Hindrance.of_preemption(evidence)] if is_news else ()
         if not _gets_no_node(evidence):
             return ()
@@ -135,7 +135,7 @@ class PodTrial(Record, dict=True):
     def _replay(self) -> Evidence | None:
         """The replay of the pod with all assumptions; None if it cannot be replayed."""
         start = self._start
-        if not start.replayed:
+        if not start.was_replayed:
             return None
         cluster = self._cluster
         if self._workload is not None:
@@ -152,7 +152,9 @@ class PodTrial(Record, dict=True):
         if hindrance.evidence is None:
             return all(other.key != hindrance.key for other in self.hindrances(hindrance.stage))
         pod = self._start.pod
-        changes_cluster = any(not each.part for each in self.taken_back[len(before.taken_back) :])
+        changes_cluster = any(
+            not each.template_part for each in self.taken_back[len(before.taken_back) :]
+        )
         if not changes_cluster and self._with_changes(pod) == before._with_changes(pod):
             return False  # the scheduler does not read what was taken back
         after = self._replay
@@ -191,7 +193,7 @@ def _for_scheduling(pod: Pod) -> Pod:
 
 def _gets_no_node(evidence: Evidence) -> bool:
     """Return whether neither waiting, preemption nor an autoscaler would get the pod a node."""
-    if evidence.situation not in LACKS_A_NODE or evidence.attempt.winners:
+    if evidence.situation not in LACKS_A_NODE or evidence.attempt.best_nodes:
         return False
     if evidence.shortage and evidence.situation is Situation.FULL_NOW:
         freed = {view.pod.spec.node_name for view in evidence.cluster.terminating}
@@ -199,7 +201,7 @@ def _gets_no_node(evidence: Evidence) -> bool:
             return False
     replay_autoscaler = evidence.replay_autoscaler
     scale_up = replay_autoscaler(evidence.pod) if replay_autoscaler else None
-    return scale_up is None or not (scale_up.adds_node or scale_up.undecided)
+    return scale_up is None or not (scale_up.adds_node or scale_up.is_undecided)
 
 
 def _rejections(evidence: Evidence, *, of_all_resources: bool = False) -> Iterator[Hashable]:
@@ -208,12 +210,12 @@ def _rejections(evidence: Evidence, *, of_all_resources: bool = False) -> Iterat
     A node counts only for its scarcest resource, unless `of_all_resources` is set.
     """
     if evidence.situation is Situation.REJECTED_BEFORE_NODES:
-        yield evidence.attempt.prefilter and evidence.attempt.prefilter.causes
+        yield evidence.attempt.prefilter_rejection and evidence.attempt.prefilter_rejection.causes
     for group in evidence.remaining_groups:
         cause = group.cause
         if isinstance(cause, InsufficientResource) and (shortage := evidence.shortage):
-            for resource in (cause.resource, *(shortage.short_everywhere * of_all_resources)):
-                yield resource, shortage.exceeds_all(resource)
+            for resource in (cause.resource, *(shortage.short_on_all_nodes * of_all_resources)):
+                yield resource, shortage.exceeds_every_node(resource)
         elif isinstance(cause, NodeAffinityMismatch):
             yield from ((type(cause), failed.key) for failed in cause.failed)
         else:

@@ -27,7 +27,7 @@ def second_obstacle_clause(obstacles: Sequence[FoundObstacle]) -> str:
     if len(obstacles) <= 1:
         return ""
     first, second, *_ = obstacles
-    evidence = second.found.evidence
+    evidence = second.hindrance.evidence
     if evidence is None:
         return "it would then preempt other pods" if second.code == PREEMPTS else second.cause
     if (evidence.shortage or first.stage is second.stage) and (clause := _short_clause(evidence)):
@@ -43,7 +43,7 @@ def _short_clause(evidence: Evidence) -> str:
     if len(groups) == 1 and all(map(exceeds_node, causes)):
         cause = causes[0]
         if isinstance(cause, InsufficientResource) and cause.allocatable:
-            unit = evidence.unit(cause.resource)
+            unit = evidence.display_unit(cause.resource)
             return f"it requests too {'many' if unit.is_gpu else 'much'} {unit.noun}"
     obstacle = describe_obstacle(groups, evidence) if groups else ""
     first_node = next(iter(evidence.funnel.remaining_nodes), "")
@@ -54,22 +54,22 @@ def _short_clause(evidence: Evidence) -> str:
 def culprit_rows(obstacle: PodObstacle, label: Label) -> Iterator[Row]:
     """Yield a row for each change that is to blame. `label` is Cause or Changed."""
     for change in obstacle.culprit:
-        follows = Label.THEN if obstacle.condition else None
-        yield Row(label, change.message, is_computed=True, sorts_as=follows)
+        follows = Label.THEN if obstacle.assumption_text else None
+        yield Row(label, change.message, is_from_simulation=True, sort_label=follows)
 
 
 def later_obstacle_rows(obstacles: Sequence[FoundObstacle], label: Label) -> Iterator[Row]:
     """Yield a Then row for each obstacle but the first, and below it the rows of its culprit."""
     for before, obstacle in pairwise(obstacles):
-        symptom = _symptom(obstacle.found, before.stage)
-        text = f"{obstacle.condition}, it {symptom}: {obstacle.cause}{_details(obstacle.found)}"
-        yield Row(Label.THEN, text, is_computed=True)
+        symptom = _symptom(obstacle.hindrance, before.stage)
+        text = f"{obstacle.assumption_text}, it {symptom}: {obstacle.cause}{_details(obstacle.hindrance)}"
+        yield Row(Label.THEN, text, is_from_simulation=True)
         yield from culprit_rows(obstacle, label)
 
 
 def _symptom(found: Hindrance, stage_before: PodStage) -> str:
-    if found.lack is not None:
-        return found.lack.predicate
+    if found.start_obstacle is not None:
+        return found.start_obstacle.verb_phrase
     if found.refusal is not None:
         return "is refused"
     if found.code == PREEMPTS:
@@ -81,16 +81,16 @@ def _details(found: Hindrance) -> str:
     """Return the deciding facts in brackets, such as amounts; empty if the cause has them all."""
     refusal = found.refusal
     if isinstance(refusal, SecurityRefusal):
-        return f' (it objects to "{refusal.reasons}")'
+        return f' (it objects to "{refusal.violations_text}")'
     if isinstance(refusal, ResourceRefusal) and refusal.violation_text:
         return f" ({refusal.violation_text}, but {refusal.bound_text})"
     evidence = found.evidence
     shortage = evidence.shortage if evidence else None
-    if not evidence or not shortage or shortage.is_mixed or shortage.resource == PODS:
+    if not evidence or not shortage or shortage.differs_by_node or shortage.resource == PODS:
         return ""
     resource = shortage.resource
-    unit = evidence.unit(resource)
-    need = f"it needs {unit.amount(shortage.need(resource))}"
-    if shortage.exceeds_all(resource):
+    unit = evidence.display_unit(resource)
+    need = f"it needs {unit.format_with_noun(shortage.requested_amount(resource))}"
+    if shortage.exceeds_every_node(resource):
         return f" ({need})"
-    return f" ({need}, and at most {unit.number(shortage.most_free(resource))} is free)"
+    return f" ({need}, and at most {unit.format_number(shortage.most_free(resource))} is free)"

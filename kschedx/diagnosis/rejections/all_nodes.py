@@ -31,7 +31,7 @@ NO_LONGER_TRIED: Final = (
 class Rejections(Record):
     """What keeps a pod off the nodes, and whether preemption would change that."""
 
-    rejection: PluginResult | None = None
+    early_rejection: PluginResult | None = None
     """The result of a plugin that stops the pod before any node is checked; usually None."""
     blockers: tuple[Blocker, ...] = ()
     """Each cause, with the nodes on which it rejects the pod."""
@@ -44,7 +44,7 @@ def rejections_of(evidence: Evidence) -> Rejections | None:
     """Return what the scheduler finds against the pod; None if no scheduler tries it any more."""
     if evidence.situation in NO_LONGER_TRIED:
         return None
-    rejection = evidence.attempt.held or evidence.attempt.prefilter
+    rejection = evidence.attempt.pre_enqueue_rejection or evidence.attempt.prefilter_rejection
     traces, narrowing_plugins, node_names = filter_results(evidence)
     blockers, combinations = blockers_of_all_nodes(traces, narrowing_plugins, node_names)
     return Rejections(rejection, blockers, combinations, evidence.preemption)
@@ -60,7 +60,11 @@ def filter_results(
     names. There are no results and no names if the attempt ended before the nodes, or in an error.
     """
     attempt = evidence.attempt
-    if attempt.held is not None or attempt.prefilter is not None or attempt.error:
-        return {}, attempt.narrowed_by, ()
-    names = attempt.traces if attempt.narrowed_to is None else evidence.cluster.nodes
-    return attempt.traces, attempt.narrowed_by, names
+    if (
+        attempt.pre_enqueue_rejection is not None
+        or attempt.prefilter_rejection is not None
+        or attempt.error
+    ):
+        return {}, attempt.narrowing_plugins, ()
+    names = attempt.traces if attempt.prefilter_node_names is None else evidence.cluster.nodes
+    return attempt.traces, attempt.narrowing_plugins, names

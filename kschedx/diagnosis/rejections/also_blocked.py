@@ -153,7 +153,7 @@ def also_blocked(
     `with_nodes` is set, the result for each node is included.
     """
     rules = hypothetical.rules
-    resolved = hypothetical.resolved
+    resolved = hypothetical.ignored_rejections
     state_by_name = dict(state for ignored in resolved for state in _assumed_states(ignored))
     is_device_claim = {
         claim: _is_about_device_claim(ignored) for ignored in resolved for claim in ignored.claims
@@ -179,7 +179,7 @@ def also_blocked(
         by_node = rules.traces(cluster, every=True)
     except CycleError as error:
         return replace(result, error=str(error))
-    traces = list(traces_of_all_nodes(by_node, rules.narrowed_by, cluster.nodes))
+    traces = list(traces_of_all_nodes(by_node, rules.narrowing_plugins, cluster.nodes))
     node_blockers, combinations = blockers({trace.node: trace for trace in traces})
     return replace(
         result,
@@ -216,5 +216,5 @@ def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
         state_by_claim[str(cause.facts().get("claim"))] = state
     for claim in resolved.claims:
         yield f"claim {claim}", state_by_claim[claim]
-    for rule in resolved.rules:
+    for rule in resolved.skipped_plugins:
         yield rule, "is ignored"

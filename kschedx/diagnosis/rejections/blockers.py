@@ -52,7 +52,7 @@ class ReportedCause(Record):
         clauses = cause.clauses()
         message = "; ".join(clauses)
         facts = cause.facts()
-        return cls(plugin, cause.code, cause.subject(), message, cause.outcome, facts, clauses)
+        return cls(plugin, cause.code, cause.short_label(), message, cause.outcome, facts, clauses)
 
 
 def causes_of(verdicts: Iterable[PluginResult]) -> tuple[ReportedCause, ...]:
@@ -193,10 +193,10 @@ class _Rejection(Record):
     def closest(self) -> _ClosestNode:
         """Return the node that lacks the least. Of several such nodes, return the first."""
         group = self.nodes
-        if self.cause.pattern() is self.cause:  # the cause has no amounts that differ by node
-            return _ClosestNode(group.positions[0], group.example.node, self.cause)
-        cause_by_node = group.cause_at(group.example.causes.index(self.cause))
-        missing = [cause.short_by() or 0 for cause in cause_by_node.values()]
+        if self.cause.grouping_key() is self.cause:  # the cause has no amounts that differ by node
+            return _ClosestNode(group.positions[0], group.first_trace.node, self.cause)
+        cause_by_node = group.cause_at(group.first_trace.causes.index(self.cause))
+        missing = [cause.missing_amount() or 0 for cause in cause_by_node.values()]
         index = missing.index(min(missing))
         name, cause = next(islice(cause_by_node.items(), index, None))
         return _ClosestNode(group.positions[index], name, cause)
@@ -217,7 +217,7 @@ def blockers(
     rejections: dict[_Key, list[_Rejection]] = {}
     groups_by_combination: dict[tuple[_Key, ...], list[AlikeNodes]] = {}
     traces = Traces.of(results)
-    causes_by_group = [_plugins_and_causes(group.example) for group in traces.alike]
+    causes_by_group = [_plugins_and_causes(group.first_trace) for group in traces.alike]
     merged = _merged_subjects(causes_by_group)
     for group, group_causes in zip(traces.alike, causes_by_group, strict=True):
         causes = [(_grouping_key(cause, merged), plugin, cause) for plugin, cause in group_causes]
@@ -278,9 +278,9 @@ def _merged_subjects(by_node: Iterable[Iterable[tuple[str, Cause]]]) -> Mapping[
     subjects: dict[_Key, set[str]] = {}
     for causes in by_node:
         for _, cause in causes:
-            if type(cause).generic_subject is Cause.generic_subject:
+            if type(cause).generic_label is Cause.generic_label:
                 continue  # this type of cause has no value that a shared label could leave out
-            subjects.setdefault((cause.code, cause.generic_subject()), set()).add(cause.subject())
+            subjects.setdefault((cause.code, cause.generic_label()), set()).add(cause.short_label())
     shared_labels = {}
     for (code, generic_subject), similar in subjects.items():
         if len(similar) > _MAX_VALUES:
@@ -291,7 +291,7 @@ def _merged_subjects(by_node: Iterable[Iterable[tuple[str, Cause]]]) -> Mapping[
 
 def _grouping_key(cause: Cause, merged: Mapping[_Key, str]) -> _Key:
     """Return the cause's code and subject, or its shared label if `merged` has one for it."""
-    key = cause.code, cause.subject()
+    key = cause.code, cause.short_label()
     return (cause.code, merged[key]) if key in merged else key
 
 
@@ -314,7 +314,7 @@ def _make_blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces
 
     def closeness(candidate: tuple[_Rejection, _ClosestNode]) -> tuple[object, ...]:
         _, node = candidate
-        return node.cause.short_by() or 0, _device_distance(node.cause), node.position
+        return node.cause.missing_amount() or 0, _device_distance(node.cause), node.position
 
     sole_causes = [rejection for rejection in rejections if rejection.alone]
     candidates = ((rejection, rejection.closest()) for rejection in sole_causes or rejections)
@@ -327,7 +327,7 @@ def _make_blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces
         checked=any(rejection.cause.outcome is not NOT_CHECKED for rejection in rejections),
         nearest=nearest.name,
         cause=ReportedCause.of(nearest_rejection.plugin, nearest.cause),
-        short_by=nearest.cause.short_by(),
+        short_by=nearest.cause.missing_amount(),
         details=_group_by_detail(rejections, traces),
     )
 
@@ -336,7 +336,7 @@ def _group_by_detail(rejections: Iterable[_Rejection], traces: Traces) -> tuple[
     """Return the value of `Blocker.details` for the rejections of one cause."""
     groups_by_detail: dict[tuple[tuple[int, ...], str], list[AlikeNodes]] = {}
     for rejection in rejections:
-        if rejection.cause.short_by() is None:
+        if rejection.cause.missing_amount() is None:
             key = _device_distance(rejection.cause), rejection.cause.detail()
             groups_by_detail.setdefault(key, []).append(rejection.nodes)
 
@@ -353,7 +353,7 @@ def _group_by_detail(rejections: Iterable[_Rejection], traces: Traces) -> tuple[
 
 def _device_distance(cause: Cause) -> tuple[int, ...]:
     """Return a sort key for how close a node is to having the devices that the pod needs."""
-    return cause.distance() if isinstance(cause, TOO_FEW_DEVICES.if_loaded) else ()
+    return cause.shortage_sort_key() if isinstance(cause, TOO_FEW_DEVICES.if_loaded) else ()
 
 
 def _importance(blocker: Blocker, node_count: int) -> tuple[bool, bool, bool, int, int, str, str]:
@@ -386,7 +386,7 @@ def node_results(
 
 def unchecked_nodes(attempt: Attempt) -> tuple[str, ...]:
     """Return the nodes whose result is unknown because a rule could not be checked."""
-    return attempt.grouped.nodes_with_outcome(NOT_CHECKED)
+    return attempt.grouped_traces.nodes_with_outcome(NOT_CHECKED)
 
 
 def unchecked_causes(attempt: Attempt) -> tuple[ReportedCause, ...]:

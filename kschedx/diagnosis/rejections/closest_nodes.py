@@ -82,9 +82,11 @@ def _group_by_causes(attempt: Attempt, skipped_nodes: Set[str]) -> list[dict[str
     Each group maps a node's name to the `AlikeNodes` that stores the node's causes.
     """
     groups: dict[tuple[tuple[str, str], ...], dict[str, AlikeNodes]] = {}
-    for alike in attempt.grouped.alike:
-        causes = tuple((cause.code, cause.subject()) for cause in checked_causes(alike.example))
-        nodes = [name for name in alike.causes if name not in skipped_nodes]
+    for alike in attempt.grouped_traces.alike:
+        causes = tuple(
+            (cause.code, cause.short_label()) for cause in checked_causes(alike.first_trace)
+        )
+        nodes = [name for name in alike.causes_by_node if name not in skipped_nodes]
         if nodes and 0 < len(causes) <= _MAX_CAUSES:
             groups.setdefault(causes, {}).update(dict.fromkeys(nodes, alike))
     ordered = sorted(groups, key=lambda causes: (len(causes), -len(groups[causes])))
@@ -98,8 +100,8 @@ def _closest_in_group(group: Mapping[str, AlikeNodes], cluster: ClusterView) -> 
     """
 
     def sort_key(name: str) -> tuple[int, bool, str]:
-        causes = group[name].causes[name]
-        total_missing = sum([cause.short_by() or 0 for cause in causes])
+        causes = group[name].causes_by_node[name]
+        total_missing = sum([cause.missing_amount() or 0 for cause in causes])
         return total_missing, is_control_plane(cluster.nodes[name].node), name
 
     names = nsmallest(_MAX_NODES_PER_GROUP, group, sort_key)

@@ -53,7 +53,7 @@ class FunnelStage(enum.IntEnum):
     UNKNOWN = enum.auto()
 
     @property
-    def permanent(self) -> bool:
+    def is_permanent(self) -> bool:
         """Whether such causes, like wrong labels, rule a node out however long the pod waits."""
         return self < FunnelStage.STATE
 
@@ -175,12 +175,12 @@ class Funnel(Record, dict=True):
     """
 
     groups: tuple[RejectionGroup, ...] = ()
-    unavailable: frozenset[str] = frozenset()
+    ignored_unavailable_nodes: frozenset[str] = frozenset()
     """The cordoned or unhealthy nodes that the diagnosis ignores.
 
     They would reject the pod even if they recovered, or they are only a few in a full pool.
     """
-    foreign: frozenset[str] = frozenset()
+    other_pool_nodes: frozenset[str] = frozenset()
     """The nodes of the node pools that the pod is not meant for, and may not use."""
 
     @cached_property
@@ -190,17 +190,17 @@ class Funnel(Record, dict=True):
         If every node has a permanent cause, these are the nodes that pass the most checks. The
         diagnosis is about these nodes.
         """
-        if temporary := [group for group in self.groups if not group.stage.permanent]:
-            return tuple(without_nodes(temporary, self.unavailable))
+        if temporary := [group for group in self.groups if not group.stage.is_permanent]:
+            return tuple(without_nodes(temporary, self.ignored_unavailable_nodes))
         furthest = [group for group in self.groups if group.stage is self.groups[-1].stage]
         # The taints of pools that the pod is not meant for are no news to the user.
-        in_target_pools = without_nodes(furthest, self.foreign)
+        in_target_pools = without_nodes(furthest, self.other_pool_nodes)
         if in_target_pools and furthest[0].stage is FunnelStage.TAINTS:
             return tuple(in_target_pools)
         return tuple(furthest)
 
     @cached_property
-    def excluded(self) -> tuple[RejectionGroup, ...]:
+    def excluded_groups(self) -> tuple[RejectionGroup, ...]:
         """The groups of the nodes outside `remaining_groups`, mostly for a label or a taint."""
         return tuple(without_nodes(self.groups, frozenset(self.remaining_nodes)))
 
@@ -209,7 +209,9 @@ class Funnel(Record, dict=True):
         """The names of the nodes in `remaining_groups`, which the diagnosis is about."""
         return tuple(chain.from_iterable(group.nodes for group in self.remaining_groups))
 
-    def causes(self, kind: type[C], groups: Iterable[RejectionGroup] | None = None) -> dict[str, C]:
+    def main_causes(
+        self, kind: type[C], groups: Iterable[RejectionGroup] | None = None
+    ) -> dict[str, C]:
         """Return each node's main cause if it has the type `kind`, by node name.
 
         Only the nodes of `groups` count. The default is all groups.
@@ -228,7 +230,7 @@ class Funnel(Record, dict=True):
     def common_causes(self, kind: type[C], groups: Sequence[RejectionGroup]) -> dict[str, C]:
         """Return each node's main cause, if that of every group has this type; otherwise {}."""
         all_have_kind = all(isinstance(group.cause, kind) for group in groups)
-        return self.causes(kind, groups) if all_have_kind else {}
+        return self.main_causes(kind, groups) if all_have_kind else {}
 
 
 MIN_FULL_PER_UNAVAILABLE: Final = 8
@@ -262,36 +264,46 @@ def funnel_of(
     The `recoverable` nodes are unavailable and seem full, but would take the pod once they recover.
     A node that lacks several resources is counted under `resource`, if that is one of them.
     """
-    if attempt.held is not None or attempt.prefilter is not None or attempt.error:
+    if (
+        attempt.pre_enqueue_rejection is not None
+        or attempt.prefilter_rejection is not None
+        or attempt.error
+    ):
         return Funnel()  # the pod is not tried, is rejected before any node, or meets an error
     cluster = target_pools.cluster
     unavailable = set[str]()  # cordoned or unhealthy, but counted under another cause
     parts: dict[_GroupKey, list[tuple[AlikeNodes, Mapping[str, Cause]]]] = {}
     for nodes, (stage, main) in _main_causes(attempt, cluster, recoverable, resource):
-        cause_by_node = nodes.cause_at(nodes.example.causes.index(main))
-        parts.setdefault((stage, main.code, main.subject()), []).append((nodes, cause_by_node))
-        if stage > FunnelStage.STATE and FunnelStage.STATE in map(stage_of, nodes.example.causes):
+        cause_by_node = nodes.cause_at(nodes.first_trace.causes.index(main))
+        parts.setdefault((stage, main.code, main.short_label()), []).append((nodes, cause_by_node))
+        if stage > FunnelStage.STATE and FunnelStage.STATE in map(
+            stage_of, nodes.first_trace.causes
+        ):
             unavailable.update(cause_by_node)
-    causes_by_key = {key: attempt.grouped.merge(part) for key, part in parts.items()}
-    if attempt.narrowed_to is not None:
+    causes_by_key = {key: attempt.grouped_traces.merge(part) for key, part in parts.items()}
+    if attempt.prefilter_node_names is not None:
         # A PreFilter plugin has limited the pod to some nodes, so the others have no results.
-        cause = placement.ExcludedByPreFilter(attempt.narrowed_by)
+        cause = placement.ExcludedByPreFilter(attempt.narrowing_plugins)
         if skipped := {name: cause for name in cluster.nodes if name not in attempt.traces}:
             causes_by_key[FunnelStage.PINNED, cause.code, ""] = dict(skipped)
 
     similar: dict[_GroupKey, list[RejectionGroup]] = {}
     for (stage, code, _), cause_by_node in causes_by_key.items():
         group = RejectionGroup(stage, cause_by_node)
-        similar.setdefault((stage, code, group.cause.generic_subject()), []).append(group)
+        similar.setdefault((stage, code, group.cause.generic_label()), []).append(group)
     groups = [group for alike in similar.values() for group in _merge_if_many(alike)]
     groups.sort(key=lambda group: (group.stage, -len(group.causes)))
 
-    usable_count = sum(len(group.causes) for group in groups if not group.stage.permanent)
+    usable_count = sum(len(group.causes) for group in groups if not group.stage.is_permanent)
     # If all usable nodes are unavailable, as when the pod is also too large for each, they are
     # not ignored: the answer would have no nodes left to name.
     ignored = frozenset(unavailable if len(unavailable) < usable_count else ())
     ignored |= _few_unavailable_nodes(groups, target_pools)
-    return Funnel(tuple(groups), unavailable=ignored, foreign=target_pools.closed_nodes)
+    return Funnel(
+        tuple(groups),
+        ignored_unavailable_nodes=ignored,
+        other_pool_nodes=target_pools.nodes_of_closed_pools,
+    )
 
 
 def _few_unavailable_nodes(
@@ -329,12 +341,12 @@ def _main_causes(
     The main cause is normally the most permanent one. The steps below make three exceptions.
     """
     cordoned_control_plane = closed_control_plane(attempt.pod.pod, cluster)
-    all_groups = attempt.grouped.split_by(cordoned_control_plane, recoverable)
-    groups = [group for group in all_groups if group.example.causes]
+    all_groups = attempt.grouped_traces.split_by(cordoned_control_plane, recoverable)
+    groups = [group for group in all_groups if group.first_trace.causes]
     # From here on, the name of a group's first node stands for the whole group.
-    causes = {group.example.node: group.example.causes for group in groups}
+    causes = {group.first_trace.node: group.first_trace.causes for group in groups}
     main = {name: _choose_main_cause(node_causes, resource) for name, node_causes in causes.items()}
-    usable = {name for name in main if not main[name].stage.permanent}
+    usable = {name for name in main if not main[name].stage.is_permanent}
 
     # 1. A cordon on a control-plane node counts as permanent, unless the pod is tied to such nodes
     #    by name, by a volume or by hardware.
@@ -348,7 +360,7 @@ def _main_causes(
             main[name] = _MainCause(FunnelStage.RESERVED, next(cordons, main[name].cause))
 
     # 2. If the pod is too large for every node that it may use, its size is the main cause.
-    if not attempt.winners and all(any(map(room.exceeds_node, causes[name])) for name in usable):
+    if not attempt.best_nodes and all(any(map(room.exceeds_node, causes[name])) for name in usable):
         for name in usable:
             main[name] = _choose_main_cause(list(filter(room.exceeds_node, causes[name])), resource)
 
@@ -364,7 +376,7 @@ def _main_causes(
         main |= {
             name: _choose_main_cause(further, resource) for name, further in further_causes.items()
         }
-    return [(group, main[group.example.node]) for group in groups]
+    return [(group, main[group.first_trace.node]) for group in groups]
 
 
 def _outlasts_recovery(cause: Cause) -> bool:

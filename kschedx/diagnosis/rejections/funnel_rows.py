@@ -82,7 +82,7 @@ class ClosestNode(Record):
             name = evidence.workload_of(other.pod)
             amounts[f"{capitalized(name)}{state}"] += other.requests.get(resource, 0)
         for other in reserving_pods(node, pod, cluster):
-            name = f"reserved for pod {evidence.name(other.key)}"
+            name = f"reserved for pod {evidence.relative_name(other.key)}"
             amounts[name] += other.spec_requests.get(resource, 0)
         holders = [Holder(name, amount) for name, amount in amounts.items() if amount > 0]
         holders.sort(key=_largest_first)
@@ -93,7 +93,9 @@ class ClosestNode(Record):
             holders = [*holders[: _MAX_HOLDERS - 1], others]
         allocatable = cluster.nodes[node].allocatable.get(resource, 0)
         free = max(0, allocatable - amounts.total())
-        return cls(node, resource, allocatable, free, tuple(holders), evidence.unit(resource))
+        return cls(
+            node, resource, allocatable, free, tuple(holders), evidence.display_unit(resource)
+        )
 
 
 def describe_shortfalls(blockers: Iterable[Blocker], evidence: Evidence) -> Iterator[str]:
@@ -130,7 +132,7 @@ def _describe_holders(node: str, resource: str, evidence: Evidence) -> str:
         holders.append(Holder(_name_pods_on_node(workload, pods, evidence), amount))
     for nominated in reserving_pods(node, pod, cluster):
         if amount := nominated.spec_requests.get(resource, 0):
-            holders.append(Holder(f"reserved for {evidence.name(nominated.key)}", amount))
+            holders.append(Holder(f"reserved for {evidence.relative_name(nominated.key)}", amount))
     holders.sort(key=_largest_first)
     if len(holders) > _MAX_HOLDERS + 1:  # a single further holder is named, and not summed up
         rest = holders[_MAX_HOLDERS:]
@@ -146,7 +148,7 @@ def _name_pods_on_node(workload: str, pods: list[PodView], evidence: Evidence) -
     Otherwise the workload's name is used. A note marks terminating pods and pending resizes.
     """
     uses_pod_name = len(pods) == 1 and not is_one_per_node(pods[0].pod)
-    name = evidence.name(pods[0].key) if uses_pod_name else workload
+    name = evidence.relative_name(pods[0].key) if uses_pod_name else workload
     states = []
     if any(pod.terminating for pod in pods):
         states.append("terminating")
@@ -169,7 +171,7 @@ class FunnelRow(Record):
     """The pools of these nodes, the one with the most of them first."""
     is_foreign: bool = False
     """Whether the row sums up the pools that the pod is not meant for."""
-    where: Hidden[str] = ""
+    nodes_text: Hidden[str] = ""
     """The nodes in the terms of a large cluster, such as "pool general"; empty in a small one."""
 
 
@@ -179,9 +181,11 @@ def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
     All pools that the pod is not meant for share the last row.
     """
     funnel = evidence.funnel
-    foreign = funnel.foreign.difference(funnel.remaining_nodes) if funnel.groups else frozenset()
+    foreign = (
+        funnel.other_pool_nodes.difference(funnel.remaining_nodes) if funnel.groups else frozenset()
+    )
     rows = [
-        FunnelRow(group.cause.code, message, group.stage.permanent, group.nodes)
+        FunnelRow(group.cause.code, message, group.stage.is_permanent, group.nodes)
         for group, message in phrased_groups(without_nodes(funnel.groups, foreign), evidence)
     ]
     if foreign:
@@ -191,7 +195,7 @@ def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
 
 def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
     """Return the one row for all nodes of the pools that the pod is not meant for."""
-    access = evidence.target_pools.access
+    access = evidence.target_pools.node_access
     nodes = tuple(name for name in evidence.cluster.nodes if name in foreign)
     code = placement.NodeAffinityMismatch.code
     problem = _have("labels or taints that rule it out")
@@ -218,7 +222,7 @@ def _with_pools(row: FunnelRow, target_pools: TargetPools) -> FunnelRow:
         where = target_pools.describe_nodes(row.nodes) or fallback
     else:
         where = join_few_names(row.nodes)
-    return replace(row, where=where)
+    return replace(row, nodes_text=where)
 
 
 _SINGULAR: Final = {"are": "is", "have": "has", "do": "does", "lack": "lacks"}
@@ -274,7 +278,9 @@ def phrased_groups(
     causes_by_wording: dict[tuple[FunnelStage, str, tuple[Predicate, ...]], dict[str, Cause]] = {}
     for group in groups:
         # The stages after STATE are about other pods or capacity, or were not checked.
-        unavailable = evidence.funnel.unavailable if group.stage > FunnelStage.STATE else ()
+        unavailable = (
+            evidence.funnel.ignored_unavailable_nodes if group.stage > FunnelStage.STATE else ()
+        )
         main = predicate_for(group, evidence)
         if group.causes.keys().isdisjoint(unavailable):
             key = group.stage, group.cause.code, (main,)
@@ -372,7 +378,7 @@ def describe_free_and_needed(group: RejectionGroup, evidence: Evidence) -> str:
     causes = [cause for cause in group.causes.values() if isinstance(cause, InsufficientResource)]
     resource = causes[0].resource
     requested = causes[0].requested
-    unit = evidence.unit(resource)
+    unit = evidence.display_unit(resource)
     most = max(cause.allocatable for cause in causes)
     when = ""
     if requested <= most:
@@ -385,8 +391,8 @@ def describe_free_and_needed(group: RejectionGroup, evidence: Evidence) -> str:
         if max(free_today, default=most) != most:
             when = "after the change, "
     at_most = "at most " if len(causes) > 1 and most else ""
-    needed = unit.number(requested, needed=True)
-    return f" ({when}{at_most}{unit.number(most)} of the {needed} needed)"
+    needed = unit.format_number(requested, needed=True)
+    return f" ({when}{at_most}{unit.format_number(most)} of the {needed} needed)"
 
 
 def describe_requirement(requirement: placement.FailedRequirement) -> str:
@@ -414,7 +420,8 @@ def _describe_taint(
     if is_startup_taint(cause.key):
         return _have(f"the startup taint {cause.key}")
     values_differ = any(
-        other is not cause and other.subject() != cause.subject() for other in group.causes.values()
+        other is not cause and other.short_label() != cause.short_label()
+        for other in group.causes.values()
     )
     if values_differ:  # the funnel merges many taints with one key into one group
         return _have(f"a taint with the key {cause.key}")
@@ -459,7 +466,7 @@ def _describe_avoided_pods(
 ) -> Predicate:
     """Describe the pods that the anti-affinity avoids, by name if they share one workload."""
     pod_keys = {other.pod for other in group.causes.values() if isinstance(other, type(cause))}
-    views = filter(None, map(evidence.cluster.find, pod_keys))
+    views = filter(None, map(evidence.cluster.find_pod, pod_keys))
     controller_by_workload = {
         evidence.workload_of(view.pod): view.pod.metadata.controller for view in views
     }
@@ -473,7 +480,7 @@ def _describe_avoided_pods(
 def _describe_resource(
     cause: room.InsufficientResource, group: RejectionGroup, evidence: Evidence
 ) -> Predicate:
-    unit = evidence.unit(cause.resource)
+    unit = evidence.display_unit(cause.resource)
     if group.stage is FunnelStage.HARDWARE:
         return _have(f"no {cause.resource}")
     causes = (other for other in group.causes.values() if isinstance(other, InsufficientResource))
@@ -484,7 +491,7 @@ def _describe_resource(
 
 def _describe_other_cause(cause: Cause, group: RejectionGroup, evidence: Evidence) -> Predicate:
     """Describe a cause that has no phrase of its own, with the cause's short label."""
-    reason = cause.describe_lack() if isinstance(cause, SnapshotLacks) else cause.subject()
+    reason = cause.describe_lack() if isinstance(cause, SnapshotLacks) else cause.short_label()
     if group.stage is FunnelStage.UNKNOWN:
         return Predicate("could", f"not be checked: {reason}", has_colon=True)
     return _cannot(f"take it: {reason}", has_colon=True)
@@ -493,7 +500,7 @@ def _describe_other_cause(cause: Cause, group: RejectionGroup, evidence: Evidenc
 def _describe_unreachable_volume(
     cause: claims.ClaimCause, group: RejectionGroup, evidence: Evidence
 ) -> Predicate:
-    return _cannot(f"reach the volume of claim {evidence.name(cause.claim)}")
+    return _cannot(f"reach the volume of claim {evidence.relative_name(cause.claim)}")
 
 
 def _describe_storage(
@@ -519,10 +526,10 @@ _PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] =
     claims.VolumeOutOfReach: _describe_unreachable_volume,
     claims.VolumeInOtherZone: _describe_unreachable_volume,
     claims.NoVolumeToBind: lambda cause, _, evidence: _have(
-        f"no volume for claim {evidence.name(cause.claim)}"
+        f"no volume for claim {evidence.relative_name(cause.claim)}"
     ),
     claims.ProvisionedElsewhere: lambda cause, _, evidence: _are(
-        f"not the node chosen for claim {evidence.name(cause.claim)}"
+        f"not the node chosen for claim {evidence.relative_name(cause.claim)}"
     ),
     claims.TopologyNotAllowed: lambda cause, *_: _are(
         f"outside the allowedTopologies of class {cause.storage_class}"
@@ -531,7 +538,7 @@ _PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] =
     room.VolumeLimitReached: lambda cause, *_: _are(f"at the volume limit of {cause.driver}"),
     room.DriverNotInstalled: lambda cause, *_: _lack(f"the driver {join_few_names(cause.drivers)}"),
     room.ClaimInUse: lambda cause, _, evidence: _cannot(
-        f"get claim {evidence.name(cause.claim)}, which another pod uses"
+        f"get claim {evidence.relative_name(cause.claim)}, which another pod uses"
     ),
     room.DiskInUse: lambda cause, *_: _have(f"{cause.disk} in use"),
     # Other pods
@@ -569,11 +576,11 @@ _PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] =
     ),
     SEARCH_TOO_LONG: lambda *_: _have("devices that take too long to search"),
     DEVICES_ELSEWHERE: lambda cause, _, evidence: _cannot(
-        f"reach the devices of claim {evidence.name(cause.claim)}"
-        + (f", shared with {evidence.name(cause.pods[0])}" if cause.pods else "")
+        f"reach the devices of claim {evidence.relative_name(cause.claim)}"
+        + (f", shared with {evidence.relative_name(cause.pods[0])}" if cause.pods else "")
     ),
     DEVICE_CLAIM_CAUSE: lambda cause, _, evidence: _cannot(
-        f"use claim {evidence.name(cause.claim)}"
+        f"use claim {evidence.relative_name(cause.claim)}"
     ),
     RESOURCE_NOT_OFFERED: lambda cause, *_: _do(f"not offer {cause.resource}"),
     # Capacity

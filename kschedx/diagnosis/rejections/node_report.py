@@ -98,7 +98,7 @@ def node_report(
     Causes that reject the pod before any node is checked, such as an unbound claim, are assumed to
     be fixed.
     """
-    assumed_fixed = hypothetical.resolved
+    assumed_fixed = hypothetical.ignored_rejections
     rejections = tuple(problem.rejection for problem in assumed_fixed)
     report = PodOnNode(
         node=node.name,
@@ -119,7 +119,7 @@ def node_report(
         report,
         fits=not rejections and not trace.verdicts,
         rules=_results_by_plugin(
-            [*rejections, *trace.verdicts], rules.configured, rules.applicable
+            [*rejections, *trace.verdicts], rules.configured_plugins, rules.applicable_plugins
         ),
         left_out=not rules.evaluates(node.name),
         fits_without_nominated=trace.fits_without_nominated,
@@ -164,16 +164,16 @@ def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[V
         return "", ()
     if (candidate := preemption.candidates.get(node)) is not None:
         sentence = "evicting pods of lower priority makes room; "
-        if node not in preemption.best:
-            sentence += f"the scheduler would choose {preemption.best[0]} instead"
+        if node not in preemption.best_nodes:
+            sentence += f"the scheduler would choose {preemption.best_nodes[0]} instead"
         else:
             sentence += preemption.unknown_reason or "the scheduler would choose this node"
         return sentence, victims_of(candidate)
-    if node in preemption.no_victims:
+    if node in preemption.nodes_without_victims:
         return "no pods of lower priority on this node", ()
-    if (trace := preemption.still_rejected.get(node)) is not None:
+    if (trace := preemption.still_rejecting_nodes.get(node)) is not None:
         causes = "; ".join(cause.sentence() for cause in trace.causes)
         return f"does not fit even without all pods of lower priority: {causes}", ()
-    if node in preemption.not_helpful:
+    if node in preemption.unresolvable_nodes:
         return "evicting pods does not help on this node", ()
     return "", ()

@@ -3,7 +3,7 @@
 An answer's first sentence names one cause. These rows add why the other usable nodes reject the
 pod, and why the pod cannot go to a node that has room. They are made from the "funnel", which
 groups the nodes by their main cause. Its `remaining_groups` has the nodes that no label, taint or
-other permanent cause rules out, and `excluded` has the rest. A group with the stage `STATE` has
+other permanent cause rules out, and `excluded_groups` has the rest. A group with the stage `STATE` has
 cordoned, unhealthy or otherwise unavailable nodes. "Foreign" nodes are in pools that the pod is not
 meant for.
 """
@@ -49,7 +49,7 @@ def node_rows(evidence: Evidence, covered: Collection[str] = ()) -> Iterator[Row
     """
     funnel = evidence.funnel
     usable_groups = evidence.remaining_groups
-    if not usable_groups or usable_groups[0].stage.permanent:
+    if not usable_groups or usable_groups[0].stage.is_permanent:
         return  # no node rejects the pod, or there is none that it may use
     if not covered and _have_one_cause(usable_groups):
         covered = funnel.remaining_nodes
@@ -91,8 +91,10 @@ def excluded_rows(evidence: Evidence) -> Iterator[Row]:
     Foreign nodes are left out, and so are the nodes that a pod pinned by name cannot use.
     """
     funnel = evidence.funnel
-    groups = (group for group in funnel.excluded if group.stage is not FunnelStage.PINNED)
-    nodes = (node for group in groups for node in group.nodes if node not in funnel.foreign)
+    groups = (group for group in funnel.excluded_groups if group.stage is not FunnelStage.PINNED)
+    nodes = (
+        node for group in groups for node in group.nodes if node not in funnel.other_pool_nodes
+    )
     return rejection_rows(nodes, evidence)
 
 
@@ -104,7 +106,7 @@ def name_or_count_nodes(nodes: Sequence[str], evidence: Evidence) -> str:
 
 
 def _row(text: str) -> Row:
-    return Row(Label.NODES, text, is_computed=True)
+    return Row(Label.NODES, text, is_from_simulation=True)
 
 
 def _unavailable_nodes(evidence: Evidence) -> Collection[str]:
@@ -115,9 +117,11 @@ def _unavailable_nodes(evidence: Evidence) -> Collection[str]:
     them does not seem complete.
     """
     funnel = evidence.funnel
-    are_few = len(funnel.remaining_nodes) >= MIN_FULL_PER_UNAVAILABLE * len(funnel.unavailable)
+    are_few = len(funnel.remaining_nodes) >= MIN_FULL_PER_UNAVAILABLE * len(
+        funnel.ignored_unavailable_nodes
+    )
     if funnel.remaining_groups[0].stage is FunnelStage.STATE or not are_few:
-        return funnel.unavailable
+        return funnel.ignored_unavailable_nodes
     return [
         node for group in funnel.groups if group.stage is FunnelStage.STATE for node in group.nodes
     ]
@@ -134,12 +138,12 @@ def _rows_on_room_out_of_reach(covered: Collection[str], evidence: Evidence) -> 
     if funnel.remaining_groups[-1].stage is FunnelStage.STATE or _is_tied_to_hosts(evidence):
         return  # nobody wonders about the room on other nodes then
     nodes_with_room: list[str] = []
-    for alike in evidence.attempt.grouped.alike:
-        causes = alike.example.causes
+    for alike in evidence.attempt.grouped_traces.alike:
+        causes = alike.first_trace.causes
         if all(map(_is_not_about_room, causes)) and not _hides_control_plane(causes):
-            nodes_with_room.extend(alike.causes)  # its keys are the names of the nodes
-    groups = only_nodes(funnel.excluded, nodes_with_room)
-    groups = without_nodes(groups, funnel.foreign.union(covered))
+            nodes_with_room.extend(alike.causes_by_node)  # its keys are the names of the nodes
+    groups = only_nodes(funnel.excluded_groups, nodes_with_room)
+    groups = without_nodes(groups, funnel.other_pool_nodes.union(covered))
     if groups:
         # Prefer workers to the control plane, and then the largest group.
         best = min(groups, key=lambda group: (group.is_control_plane, -len(group.nodes)))
@@ -166,6 +170,6 @@ def _hides_control_plane(causes: Collection[Cause]) -> bool:
 
 def _is_tied_to_hosts(evidence: Evidence) -> bool:
     """Return whether the pod selects its nodes by their hostname label."""
-    mismatches = evidence.causes.examples(NodeAffinityMismatch)
+    mismatches = evidence.causes.distinct_causes(NodeAffinityMismatch)
     failed_rules = (rule for mismatch in mismatches for rule in mismatch.failed)
     return any(rule.key == HOSTNAME and rule.operator == IN for rule in failed_rules)

@@ -43,7 +43,7 @@ class Agreement(Record):
     """The time at which the pod was first marked unschedulable; empty if unknown."""
     difference: str = ""
     """The first difference between the messages, or the reason why they cannot be compared."""
-    same_reasons: Hidden[bool] = False
+    has_same_reasons: Hidden[bool] = False
     """Whether the real and the simulated scheduler messages differ but give the same reasons.
 
     They then differ only in wording, or in the "preemption: ..." part at the end.
@@ -58,7 +58,7 @@ class ReplayedResult(Record):
     """
 
     message: str = ""
-    winners: tuple[str, ...] = ()
+    best_nodes: tuple[str, ...] = ()
     """The nodes that the simulated scheduler may choose; empty if the pod fits none."""
     held: bool = False
     """Whether the pod is kept out of the scheduling queue."""
@@ -73,15 +73,19 @@ class ReplayedResult(Record):
 
     @classmethod
     def of(cls, attempt: Attempt, *, has_what_if_changes: bool = False) -> Self:
-        hold_causes = attempt.held.causes if attempt.held is not None else ()
-        if attempt.winners:
-            undecided = bool(attempt.may_reject)
+        hold_causes = (
+            attempt.pre_enqueue_rejection.causes
+            if attempt.pre_enqueue_rejection is not None
+            else ()
+        )
+        if attempt.best_nodes:
+            undecided = bool(attempt.unmodelled_filters)
         else:
             undecided = attempt.outcome is FilterResult.NOT_CHECKED
         return cls(
             attempt.message,
-            attempt.winners,
-            held=attempt.held is not None,
+            attempt.best_nodes,
+            held=attempt.pre_enqueue_rejection is not None,
             served=not any(isinstance(cause, SchedulerNotServed) for cause in hold_causes),
             undecided=undecided,
             can_write_reason=attempt.can_write_reason,
@@ -95,9 +99,9 @@ class FitErrorText(Record):
     node_count: int
     prefilter: str = ""
     """The reason that rejects the pod before any node is evaluated; empty if there is none."""
-    reasons: Mapping[str, int] | None = None
+    node_count_by_reason: Mapping[str, int] | None = None
     """The number of nodes for each reason; None if the pod was rejected before any node."""
-    tail: str = ""
+    preemption_text: str = ""
     """The end of the message, which is about preemption."""
 
 
@@ -137,8 +141,8 @@ def parse_fit_error(message: str) -> FitErrorText | None:
             reason = f"{reason}, {part}"
             reasons[reason] = count
         else:  # a reason without a count rejects the pod before any node is evaluated
-            return FitErrorText(node_count, prefilter=body, tail=tail)
-    return FitErrorText(node_count, reasons=reasons, tail=tail)
+            return FitErrorText(node_count, prefilter=body, preemption_text=tail)
+    return FitErrorText(node_count, node_count_by_reason=reasons, preemption_text=tail)
 
 
 def _first_difference(recorded: str, replayed: str) -> str:
@@ -151,16 +155,18 @@ def _first_difference(recorded: str, replayed: str) -> str:
         return f"recorded for {old.node_count} nodes, replayed for {new.node_count}"
     if old.prefilter != new.prefilter:
         return f'recorded "{old.prefilter or "per node"}", replayed "{new.prefilter or "per node"}"'
-    old_counts = old.reasons or {}
-    new_counts = new.reasons or {}
+    old_counts = old.node_count_by_reason or {}
+    new_counts = new.node_count_by_reason or {}
     for text in sorted({*old_counts, *new_counts}):
         if old_counts.get(text, 0) != new_counts.get(text, 0):
             return (
                 f'"{text}" recorded for {old_counts.get(text, 0)} nodes, '
                 f"replayed for {new_counts.get(text, 0)}"
             )
-    if old.tail != new.tail:
-        return f'the end differs: recorded "{old.tail}", replayed "{new.tail}"'
+    if old.preemption_text != new.preemption_text:
+        return (
+            f'the end differs: recorded "{old.preemption_text}", replayed "{new.preemption_text}"'
+        )
     return ""
 
 
@@ -191,7 +197,7 @@ def _count_reasons(message: str, ignored: str = "") -> Counter[str] | None:
     parsed = parse_fit_error(message)
     if parsed is None:
         return None
-    reasons = parsed.reasons or {parsed.prefilter: parsed.node_count}
+    reasons = parsed.node_count_by_reason or {parsed.prefilter: parsed.node_count}
     counts: Counter[str] = Counter()
     for text, count in reasons.items():
         if ignored and re.search(ignored, text):
@@ -221,7 +227,9 @@ def _reasons_in(condition: PodCondition) -> Iterator[str]:
     """Yield the reasons in a PodScheduled condition's message, without their numbers of nodes."""
     parsed = parse_fit_error(condition.message)
     if parsed is not None:
-        yield from filter(None, (parsed.prefilter, *(parsed.reasons or ()), parsed.tail))
+        yield from filter(
+            None, (parsed.prefilter, *(parsed.node_count_by_reason or ()), parsed.preemption_text)
+        )
     elif condition.reason == "SchedulingGated":
         yield condition.message
 
@@ -247,8 +255,8 @@ def _compare_condition(
         return AgreementStatus.NOT_COMPARABLE, "the replay is undecided"
     if not condition.message:
         return AgreementStatus.NOT_COMPARABLE, "the recorded condition has no message"
-    if replayed.winners:
-        nodes = join_names(replayed.winners, "or")
+    if replayed.best_nodes:
+        nodes = join_names(replayed.best_nodes, "or")
         return AgreementStatus.DIFFERS, f"recorded as fitting no node, replayed as fitting {nodes}"
     if condition.message == replayed.message:
         return AgreementStatus.AGREES, ""

@@ -63,7 +63,7 @@ class InputGap(Record):
     """What `kubectl get` must fetch to close the gap; empty for the kinds that any replay needs."""
     matches_no_node: bool = False
     """Whether the recorded message proves that the unknown node affinity excludes all nodes."""
-    obstacle: str = ""
+    obstacle_clause: str = ""
     """A cause that the replay finds nevertheless, as a clause; empty if there is none."""
 
     @classmethod
@@ -131,11 +131,13 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> InputGap | None:
     recorded = condition.message if condition is not None else ""
     parsed = parse_fit_error(recorded)
     # If the pod is not tried at all, or a node is already chosen, the unknown rules do not matter.
-    if attempt.held or (parsed is None and _has_chosen_node(event_subjects([pod], snapshot))):
+    if attempt.pre_enqueue_rejection or (
+        parsed is None and _has_chosen_node(event_subjects([pod], snapshot))
+    ):
         return None
     if not recorded:
         # Neither do they if the pod is rejected before any node is checked.
-        if attempt.prefilter and not any(volume.ephemeral for volume in pod.spec.volumes):
+        if attempt.prefilter_rejection and not any(volume.ephemeral for volume in pod.spec.volumes):
             return None
         return InputGap.of(lacks)
 
@@ -166,7 +168,7 @@ def _gap_despite_same_reasons(
         if path in unknown_in_nodes and reason in recorded:
             return InputGap.of(lacks)
     parsed = parse_fit_error(recorded)
-    if _preempts_alike(attempt, parsed.tail if parsed else ""):
+    if _preempts_alike(attempt, parsed.preemption_text if parsed else ""):
         return None
     return InputGap.of(("the priorities and rules of other pods",))
 
@@ -174,10 +176,10 @@ def _gap_despite_same_reasons(
 def _matches_no_node(recorded: str) -> bool:
     """Return whether the message has no other reason than the pod's rules for node labels."""
     parsed = parse_fit_error(recorded)
-    if parsed is None or not parsed.reasons:
+    if parsed is None or not parsed.node_count_by_reason:
         return False
     # "didn't satisfy plugin(s) [NodeAffinity]" counts the nodes that a pinned pod has skipped.
-    reasons = [reason for reason in parsed.reasons if "[NodeAffinity]" not in reason]
+    reasons = [reason for reason in parsed.node_count_by_reason if "[NodeAffinity]" not in reason]
     return bool(reasons) and all(re.search(SELECTOR_REASON, reason) for reason in reasons)
 
 
@@ -193,7 +195,7 @@ def _preempts_alike(attempt: Attempt, recorded_tail: str) -> bool:
         return not (replay_evicts and "preemption: " in recorded_tail)
     # "Preemption is not helpful" and "No preemption victims" are left out. The other reasons say
     # why a node rejects the pod even after evictions.
-    all_reasons = recorded_dry_run.reasons or ()
+    all_reasons = recorded_dry_run.node_count_by_reason or ()
     after_evictions = (reason for reason in all_reasons if "reemption" not in reason)
     return not replay_evicts and all(reason in replayed_dry_run for reason in after_evictions)
 

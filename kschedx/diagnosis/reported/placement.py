@@ -154,7 +154,9 @@ def is_rejected(pod: Pod) -> bool:
     if status.phase != FAILED or not pod.spec.node_name:
         return False
     has_known_reason = status.reason.startswith(OUT_OF) or status.reason in REJECTIONS
-    rejection_phrase = ReportedMessage.of(status.reason, status.message).phrase(Meaning.REJECTED)
+    rejection_phrase = ReportedMessage.of(status.reason, status.message).find_phrase(
+        Meaning.REJECTED
+    )
     return has_known_reason or bool(rejection_phrase)
 
 

@@ -44,8 +44,8 @@ class Preemptions(Record):
     @property
     def _preemptor_ids(self) -> set[str]:
         """The preemptors as the events name them: by uid, or "namespace/name" in older releases."""
-        phrases = filter(None, (event.phrase(Meaning.PREEMPTED) for event in self.events))
-        return {phrase.names[0] for phrase in phrases if phrase.names}
+        phrases = filter(None, (event.find_phrase(Meaning.PREEMPTED) for event in self.events))
+        return {phrase.object_names[0] for phrase in phrases if phrase.object_names}
 
     @property
     def preemptors(self) -> list[Pod]:
@@ -96,7 +96,7 @@ class Preemptions(Record):
         return Row(Label.REPORTED, text, source=self.events[0].source)
 
     @property
-    def include_predecessor(self) -> bool:
+    def has_preempted_predecessor(self) -> bool:
         """Whether the waiting pod replaces a preempted one, going by its creation time."""
         pod = self.evidence.pod
         if self.evidence.subject or pod.spec.node_name:

@@ -175,14 +175,14 @@ def recorded_message(pod: Pod) -> RecordedMessage | None:
     if parsed is None:  # the whole message is one reason, without any number of nodes
         whole = _translate_reason(text.rstrip("."), nodes=0)
         return RecordedMessage(text, recorded_at, node_count=0, reasons=(whole,), preemption="")
-    counts = parsed.reasons or {parsed.prefilter: parsed.node_count}
+    counts = parsed.node_count_by_reason or {parsed.prefilter: parsed.node_count}
     reasons = [
         _translate_reason(reason_text, nodes)
         for reason_text, nodes in counts.items()
         if reason_text
     ]
     reasons.sort(key=lambda reason: (-reason.nodes, reason.text))
-    preemption = _translate_preemption(parsed.tail)
+    preemption = _translate_preemption(parsed.preemption_text)
     is_daemon = workload_kind(pod.metadata.controller).one_per_node
     return RecordedMessage(
         text, recorded_at, parsed.node_count, tuple(reasons), preemption, is_daemon
@@ -196,8 +196,8 @@ def quoted_reason(pod: Pod) -> str:
         return ""
     text = condition.message
     parsed = parse_fit_error(text)
-    if parsed is not None and parsed.tail:
-        text = text.rpartition(parsed.tail)[0]
+    if parsed is not None and parsed.preemption_text:
+        text = text.rpartition(parsed.preemption_text)[0]
     quote = ReportedMessage("", (), text).quote
     return f'"{quote}"' if quote else ""
 
@@ -213,7 +213,7 @@ def without_names(message: str) -> str:
     if parsed is None:
         return message if message == _NO_NODES else ""
     counts = Counter[str]()
-    original_counts = parsed.reasons or {parsed.prefilter: 0}
+    original_counts = parsed.node_count_by_reason or {parsed.prefilter: 0}
     for text, nodes in original_counts.items():
         is_taint = re.match(r"node\(s\) had (untolerated )?taint", text)
         counts[_ANY_TAINT if is_taint else text] += nodes
@@ -224,7 +224,7 @@ def without_names(message: str) -> str:
         sorted(f"{nodes} {text}" if nodes else text for text, nodes in counts.items())
     )
     # The part on preemption has the same form as the whole message.
-    dry_run = parsed.tail.partition("preemption: ")[2]
+    dry_run = parsed.preemption_text.partition("preemption: ")[2]
     tail = without_names(dry_run) if dry_run and "preemption: " not in dry_run else ""
     message = f"0/{parsed.node_count} nodes are available: {reasons}."
     return f"{message} preemption: {tail}" if tail else message
@@ -246,5 +246,5 @@ def _translate_preemption(tail: str) -> str:
         return _NOT_ELIGIBLE.get(text, "")
     return "; ".join(
         f"{format_count(nodes, 'node')}: {_translate_reason(reason_text, nodes).message}"
-        for reason_text, nodes in (parsed.reasons or {}).items()
+        for reason_text, nodes in (parsed.node_count_by_reason or {}).items()
     )

@@ -42,7 +42,7 @@ def measured_use_rows(
     replicas = running_replicas(evidence.pod, evidence.snapshot)
     if have_metrics_failed(evidence.snapshot):
         # What others use cannot help a pod that is too large for an empty node.
-        if lacking and (replicas or not shortage.too_small):
+        if lacking and (replicas or not shortage.are_nodes_too_small):
             yield Row(Label.IN_USE, _METRICS_FAILED)
         yield from used_by
         return
@@ -53,7 +53,7 @@ def measured_use_rows(
         if row := _row_on_own_workload(replicas, resource, shortage, evidence):
             workload_rows.append(row)
     yield from workload_rows
-    if shortage.too_small:  # the pod would not fit even without the other workloads
+    if shortage.are_nodes_too_small:  # the pod would not fit even without the other workloads
         return
 
     # If the old requests would still fit, their increase is the cause, and not other workloads.
@@ -84,7 +84,7 @@ def _earlier_requests(
         if resource not in MEASURED_RESOURCES or not views:
             continue
         lowest = min(view.spec_requests.get(resource, 0) for view in views)
-        if lowest < shortage.need(resource) or shortage.exceeds_all(resource):
+        if lowest < shortage.requested_amount(resource) or shortage.exceeds_every_node(resource):
             old_requests[resource] = lowest
     return old_requests
 
@@ -96,12 +96,12 @@ def _row_on_own_workload(
     uses = [use for pod in pods if (use := use_of(pod, resource, evidence.snapshot)) is not None]
     if not uses:
         return None
-    unit = evidence.unit(resource)
+    unit = evidence.display_unit(resource)
     subject = inflect(len(pods), "its running pod uses", "its running pods use up to")
-    text = f"{subject} {unit.part(max(uses))} {unit.noun}"
+    text = f"{subject} {unit.format_request_part(max(uses))} {unit.noun}"
     if len(uses) < len(pods):
         text += f" (measured in {len(uses)} of {len(pods)})"
-    text += f", and the new one requests {unit.number(shortage.need(resource), needed=True)}"
+    text += f", and the new one requests {unit.format_number(shortage.requested_amount(resource), needed=True)}"
     # A sample of a container that is killed at its limit says too little about its need.
     if resource == MEMORY and any(
         was_oom_killed(pod, container.name) for pod in pods for container in pod.spec.containers
@@ -118,8 +118,8 @@ def _rows_on_idle_workloads(
     If every node lacks several resources, yield a row for each resource in `lacking`, which are
     those that the closest node lacks. `with_own` lets the rows name the pod's own workload too.
     """
-    nodes = shortage.near_nodes or [shortage.closest_node]
-    resources = [shortage.resource] if shortage.near_nodes else lacking
+    nodes = shortage.nodes_lacking_only_scarcest or [shortage.closest_node]
+    resources = [shortage.resource] if shortage.nodes_lacking_only_scarcest else lacking
     for resource in resources:
         if resource not in MEASURED_RESOURCES:
             continue
@@ -141,17 +141,17 @@ def _describe_usage(
 
     Later items of a list are shorter: "Deployment blog 10m of 900m".
     """
-    unit = evidence.unit(resource)
+    unit = evidence.display_unit(resource)
     name = evidence.workload_of(request.pod)
     if len(request.pod.spec.containers) > 1:
         name += f" (container {request.container})"
-    used = unit.part(request.use.highest)
-    requested = unit.part(request.requested)
-    if request.use.running > 1:
+    used = unit.format_request_part(request.measured_usage.highest)
+    requested = unit.format_request_part(request.requested)
+    if request.measured_usage.running_pod_count > 1:
         used = f"up to {used}"
     if not is_first:
         return f"{name} {used} of {requested}"
-    per_pod = " per pod" if request.use.running > 1 else ""
+    per_pod = " per pod" if request.measured_usage.running_pod_count > 1 else ""
     return f"{name} uses {used} of its {requested} {unit.noun}{per_pod}"
 
 
@@ -162,9 +162,9 @@ def _row_on_whole_node(node: str, resource: str, evidence: Evidence) -> Row | No
     measured = [(view, use) for view, use in uses if use is not None]
     if not measured:
         return None
-    unit = evidence.unit(resource)
-    used = unit.part(sum(use for _, use in measured))
-    requested = unit.amount(sum(view.requests.get(resource, 0) for view, _ in measured))
+    unit = evidence.display_unit(resource)
+    used = unit.format_request_part(sum(use for _, use in measured))
+    requested = unit.format_with_noun(sum(view.requests.get(resource, 0) for view, _ in measured))
     text = f"{used} of the {requested} requested on {node}"
     if unknown := len(pods) - len(measured):
         text += f", not counting {format_count(unknown, 'pod')} without metrics"

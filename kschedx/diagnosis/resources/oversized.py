@@ -32,7 +32,7 @@ class OversizedRequest(Record):
     requested: int
     least: int
     """The lowest round request that still leaves headroom above the usage."""
-    use: ContainerUse
+    measured_usage: ContainerUse
     needs_peak: bool
     """Whether the peak usage must be known before the request is lowered.
 
@@ -53,7 +53,7 @@ class OversizedRequest(Record):
                 continue
             requested = scheduler_amount(resource, container.resources.requests.get(resource, 0))
             limit = scheduler_amount(resource, container.resources.limits.get(resource, 0))
-            least = round_up(resource, max(use.least_request, _SMALLEST_REQUEST[resource]))
+            least = round_up(resource, max(use.lowest_safe_request, _SMALLEST_REQUEST[resource]))
             needs_peak = (resource == MEMORY or limit == requested) and not use.bounding_vpa
             if least < requested:
                 oversized.append(cls(pod, container.name, requested, least, use, needs_peak))
@@ -67,7 +67,7 @@ class OversizedRequest(Record):
     @property
     def unused(self) -> int:
         """The amount by which the request exceeds the highest measured usage."""
-        return self.requested - self.use.highest
+        return self.requested - self.measured_usage.highest
 
 
 def idle_requests(
@@ -122,7 +122,7 @@ def _oversized_on_node(
     if own_request is not None:  # the waiting pod would need less too
         name = evidence.own_workload
         spare[name] = spare.get(name, 0) + requests.setdefault(name, own_request).spare
-    missing = evidence.shortage.causes_by_resource[resource][node].short_by()
+    missing = evidence.shortage.causes_by_resource[resource][node].missing_amount()
     if sum(spare.values()) < missing:
         return {}
     return {
@@ -134,6 +134,10 @@ def _oversized_on_node(
 def _may_be_lowered(request: OversizedRequest, evidence: Evidence) -> bool:
     """Return whether a fix may lower the request on the evidence of the metrics alone."""
     # A priority above those that users can define marks a system-critical pod.
-    if request.needs_peak or request.use.is_autoscaled or request.pod.priority > MAX_USER_PRIORITY:
+    if (
+        request.needs_peak
+        or request.measured_usage.is_autoscaled
+        or request.pod.priority > MAX_USER_PRIORITY
+    ):
         return False
     return rollable_owner(request.pod, evidence.snapshot) is not None

@@ -129,7 +129,11 @@ def resource_request(pod: PodView, resource: str) -> ResourceRequest:
             init_container = init_parts[0].name
     pod_level = spec.resources.requests if spec.resources is not None else {}
     # `accounting.pod_level` says whether this scheduler counts spec.resources at all.
-    if pod.accounting.pod_level and resource in pod_level and supported_at_pod_level(resource):
+    if (
+        pod.accounting.uses_pod_level_resources
+        and resource in pod_level
+        and supported_at_pod_level(resource)
+    ):
         pod_amount = scheduler_amount(resource, pod_level[resource])
         parts = [RequestPart(PartKind.POD_LEVEL, "", pod_amount)]
         init_container = ""
@@ -195,13 +199,13 @@ def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentatio
     """Return the pod's resources of which the nodes have enough free together, but none alone."""
     lack_of_room = (InsufficientResource, TooManyPods)
     groups = []
-    for group in attempt.grouped.alike:
-        if all(isinstance(cause, lack_of_room) for cause in group.example.causes):
+    for group in attempt.grouped_traces.alike:
+        if all(isinstance(cause, lack_of_room) for cause in group.first_trace.causes):
             groups.append(group)
-    full_nodes = attempt.grouped.nodes_in(groups)
+    full_nodes = attempt.grouped_traces.nodes_in(groups)
     fragmented = []
     for resource, need in sorted(attempt.pod.spec_requests.items()):
-        free_by_node = cluster.index.free(resource)
+        free_by_node = cluster.node_index.free(resource)
         free = [free_by_node[node] for node in full_nodes]
         largest = max(free, default=0)
         if largest < need <= sum(free):
@@ -228,17 +232,17 @@ class RequestOrigin(Record):
     name: str
     """The name of the VerticalPodAutoscaler, LimitRange or injected container; may be empty."""
     container: str
-    before: int | None
+    template_request: int | None
     """The container's request in the template; None if the template was not read."""
     after: int
 
     @property
-    def added(self) -> int:
+    def added_amount(self) -> int:
         """The increase of the request; the whole request if the template's value is unknown."""
-        return self.after - (self.before or 0)
+        return self.after - (self.template_request or 0)
 
     @property
-    def actor(self) -> str:
+    def source_text(self) -> str:
         """The name of what raised the request, such as "GKE Autopilot" or "LimitRange small"."""
         match self.source:
             case Source.VPA | Source.LIMIT_RANGE:
@@ -254,7 +258,7 @@ class RequestOrigin(Record):
 
 def request_origin(pod: Pod, resource: str, snapshot: Snapshot) -> RequestOrigin | None:
     """Return what raised the pod's request the most; None if all of it is in the template."""
-    return max(request_origins(pod, resource, snapshot), key=lambda o: o.added, default=None)
+    return max(request_origins(pod, resource, snapshot), key=lambda o: o.added_amount, default=None)
 
 
 def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[RequestOrigin]:
@@ -268,7 +272,9 @@ def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[Request
         before = None if in_template is None else _request_or_limit(in_template, resource)
         if after <= (before or 0):
             continue
-        origin = partial(RequestOrigin, container=container.name, before=before, after=after)
+        origin = partial(
+            RequestOrigin, container=container.name, template_request=before, after=after
+        )
         # If the template may have changed since the pod was made, a difference proves nothing. It
         # then takes other evidence, such as a well-known sidecar's name or an annotation.
         is_added = in_template is None and bool(template_containers)  # empty: template unknown

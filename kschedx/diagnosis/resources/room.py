@@ -102,7 +102,7 @@ def reserving_pods(node: str, pod: PodView, cluster: ClusterView) -> list[PodVie
 
     The scheduler keeps their room free when it checks whether `pod` fits.
     """
-    nominated = cluster.nominated.get(node, ())
+    nominated = cluster.nominated_pods.get(node, ())
     return [other for other in nominated if other.key != pod.key and other.priority >= pod.priority]
 
 

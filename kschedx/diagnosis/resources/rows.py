@@ -7,9 +7,9 @@
 `evidence` is what kschedx knows about the pod. Its `shortage` says which resources are short on
 which nodes, and its `unit` formats all amounts of a resource alike. Start with `room_rows`.
 
-A shortage's `short_everywhere` has the resources that all of its nodes lack, and `resource` is the
-scarcest. It is `too_small` if every node would lack room even with only its DaemonSets' pods. Its
-`others` are the usable nodes that reject the pod for another cause.
+A shortage's `short_on_all_nodes` has the resources that all of its nodes lack, and `resource` is the
+scarcest. It is `are_nodes_too_small` if every node would lack room even with only its DaemonSets' pods. Its
+`other_rejection_groups` are the usable nodes that reject the pod for another cause.
 """
 
 from collections import Counter
@@ -59,14 +59,14 @@ def room_rows(evidence: Evidence, where: str = "") -> Iterator[Row]:
     shortage = evidence.shortage
     if shortage is None:
         return
-    if shortage.is_mixed and not shortage.too_small:
+    if shortage.differs_by_node and not shortage.are_nodes_too_small:
         # The nodes lack different resources, so one node is described instead of the maxima.
         yield from needs_rows(shortage.resources, evidence)
         yield from _closest_node_rows(shortage, evidence)
     else:
-        yield from needs_rows(shortage.short_everywhere or shortage.resources, evidence)
+        yield from needs_rows(shortage.short_on_all_nodes or shortage.resources, evidence)
         yield from free_rows(shortage, evidence, where)
-    users_matter = shortage.resource != PODS and not shortage.too_small
+    users_matter = shortage.resource != PODS and not shortage.are_nodes_too_small
     yield from use_rows(evidence, used_by_rows(shortage, evidence) if users_matter else ())
 
 
@@ -76,7 +76,7 @@ def use_rows(evidence: Evidence, used_by: Iterable[Row] = ()) -> Iterable[Row]:
     There are no "In use" rows unless nodes lack a resource and the cluster has a metrics API.
     """
     snapshot = evidence.snapshot
-    if not (snapshot.all(PodMetrics) or PodMetrics.kind_name in snapshot.unread):
+    if not (snapshot.all(PodMetrics) or PodMetrics.kind_name in snapshot.unreadable_kinds):
         return used_by
     shortage = evidence.shortage
     if shortage is None or shortage.resource == PODS:
@@ -107,7 +107,9 @@ def needs_rows(resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
         # Injected containers are already named among the parts of the request.
         raised = [origin for origin in origins if origin.source is not Source.INJECTED_CONTAINER]
         if raised and not resource_request(evidence.attempt.pod, name).init_container:
-            yield origin_row(max(raised, key=lambda origin: origin.added), evidence.unit(name))
+            yield origin_row(
+                max(raised, key=lambda origin: origin.added_amount), evidence.display_unit(name)
+            )
         if name in KUBELET_RESOURCES and (
             container := container_with_only_a_limit(pod, name, snapshot)
         ):
@@ -127,19 +129,19 @@ def needs_row(resource: str, evidence: Evidence) -> Row:
 def format_request(resource: str, evidence: Evidence) -> str:
     """Format the pod's request for a resource, such as "9 cpu"."""
     need = evidence.attempt.pod.spec_requests.get(resource, 0)
-    return evidence.unit(resource).amount(need, needed=True)
+    return evidence.display_unit(resource).format_with_noun(need, needed=True)
 
 
 def origin_row(origin: RequestOrigin, unit: Unit) -> Row:
     """Return the Needs row on what has changed the request of a container in the template."""
-    after = unit.amount(origin.after, needed=True)
+    after = unit.format_with_noun(origin.after, needed=True)
     container = f"container {origin.container}"
     if origin.source is Source.LIMIT_RANGE:
-        text = f"{container} sets no request, so it gets {after} from {origin.actor}"
-    elif origin.before:
-        text = f"{origin.actor} raises {container} from {unit.number(origin.before)} to {after}"
+        text = f"{container} sets no request, so it gets {after} from {origin.source_text}"
+    elif origin.template_request:
+        text = f"{origin.source_text} raises {container} from {unit.format_number(origin.template_request)} to {after}"
     else:
-        text = f"{origin.actor} sets the request of {container} to {after}"
+        text = f"{origin.source_text} sets the request of {container} to {after}"
     return Row(Label.NEEDS, text)
 
 
@@ -156,17 +158,19 @@ def _describe_increase(resource: str, evidence: Evidence) -> str:
     """Return words such as ", up from 40Gi in the previous revision", if the request has grown."""
     before = earlier_request(evidence.attempt.pod, resource, evidence.cluster)
     now = evidence.attempt.pod.spec_requests.get(resource, 0)
-    unit = evidence.unit(resource)
+    unit = evidence.display_unit(resource)
     if not before or before >= now:
         return ""
-    earlier = unit.number(before, needed=now - before >= unit.size)  # a small rise must still show
+    earlier = unit.format_number(
+        before, needed=now - before >= unit.size
+    )  # a small rise must still show
     return f", up from {earlier} in the previous revision"
 
 
 def _describe_parts(resource: str, evidence: Evidence) -> str:
     """Return words such as " (750m for the app, 100m for sidecar proxy)"; empty for one part."""
     request = resource_request(evidence.attempt.pod, resource)
-    unit = evidence.unit(resource)
+    unit = evidence.display_unit(resource)
     origins = request_origins(evidence.pod, resource, evidence.snapshot)
     injected = [origin.name for origin in origins if origin.source is Source.INJECTED_CONTAINER]
     if request.is_single_container and not injected:
@@ -177,7 +181,7 @@ def _describe_parts(resource: str, evidence: Evidence) -> str:
         [(only_name, _)] = named
         return f" (for {only_name})"
     shares = _sum_up_rest(named, "other container")
-    listed = ", ".join(f"{unit.part(amount)} for {name}" for name, amount in shares)
+    listed = ", ".join(f"{unit.format_request_part(amount)} for {name}" for name, amount in shares)
     return f" ({listed})"
 
 
@@ -186,7 +190,7 @@ def _part_name(
 ) -> str:
     """Return the words for one part of a request. `injected` names the injected containers."""
     if part.kind is PartKind.POD_LEVEL:
-        containers = evidence.unit(request.resource).number(request.containers)
+        containers = evidence.display_unit(request.resource).format_number(request.containers)
         instead = f", instead of its containers' {containers}" if request.containers else ""
         return f"the pod's spec.resources{instead}"
     if part.kind is PartKind.OVERHEAD:
@@ -216,18 +220,22 @@ def _closest_node_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
         if name == PODS:
             amounts.append(f"no pod slot (maximum {cause.allocatable})")
         elif (free := cause.allocatable - cause.used) > 0:
-            amounts.append(f"{'' if amounts else 'only '}{evidence.unit(name).amount(free)}")
+            amounts.append(
+                f"{'' if amounts else 'only '}{evidence.display_unit(name).format_with_noun(free)}"
+            )
         else:
-            amounts.append(f"no {evidence.unit(name).noun}")
+            amounts.append(f"no {evidence.display_unit(name).noun}")
     text = (
         f"{join_all(amounts)} on the closest node, "
         f"{shortage.closest_node}{_by_requests_note(lacks)}"
     )
-    yield Row(Label.FREE, text, is_computed=True)
+    yield Row(Label.FREE, text, is_from_simulation=True)
     if shortage.is_scattered:
         text = f"the {len(shortage.nodes)} nodes have enough in total, but no single one has"
         # If every node lacks the same resource, the total would distract from that.
-        yield Row(Label.FREE, text, is_detail=bool(shortage.short_everywhere), is_computed=True)
+        yield Row(
+            Label.FREE, text, is_detail=bool(shortage.short_on_all_nodes), is_from_simulation=True
+        )
 
 
 def _by_requests_note(resources: Iterable[str]) -> str:
@@ -242,19 +250,19 @@ def free_rows(shortage: Shortage, evidence: Evidence, where: str = "") -> Iterat
     """Yield the most room on one node, or the size of the largest one if none is large enough."""
     in_use = []  # short on every node, but only because other pods have it
     too_large = []  # more than any node could ever give
-    for resource in shortage.short_everywhere or shortage.resources:
+    for resource in shortage.short_on_all_nodes or shortage.resources:
         nodes = list(shortage.causes_by_resource[resource])
-        place = _describe_place(nodes, evidence, where if shortage.short_everywhere else "")
+        place = _describe_place(nodes, evidence, where if shortage.short_on_all_nodes else "")
         if resource == PODS:
             yield _slots_row(shortage, place)
-        elif shortage.exceeds_all(resource):
+        elif shortage.exceeds_every_node(resource):
             too_large.append(resource)
-        elif shortage.short_everywhere:
+        elif shortage.short_on_all_nodes:
             in_use.append(resource)
         else:
             yield _free_row(shortage, [resource], evidence, place)
     yield from _size_rows(shortage, too_large, evidence)
-    devices = [evidence.unit(name).noun for name in in_use if is_extended_resource(name)]
+    devices = [evidence.display_unit(name).noun for name in in_use if is_extended_resource(name)]
     some_nodes_lack_devices = any(g.stage is FunnelStage.HARDWARE for g in evidence.funnel.groups)
     if devices and len(in_use) > 1 and some_nodes_lack_devices:
         # A node that has lost its devices may have more of the other resources.
@@ -272,7 +280,7 @@ def _describe_place(nodes: Sequence[str], evidence: Evidence, where: str) -> str
     if where:
         return where
     funnel = evidence.funnel
-    if {*funnel.remaining_nodes, *funnel.unavailable} == set(nodes):
+    if {*funnel.remaining_nodes, *funnel.ignored_unavailable_nodes} == set(nodes):
         return f"on any node{evidence.node_scope_text}"
     if pools := evidence.target_pools.describe_nodes(nodes):
         return f"on any of {len(nodes)} nodes of {pools}"
@@ -284,8 +292,14 @@ def _describe_place(nodes: Sequence[str], evidence: Evidence, where: str) -> str
 def _free_row(shortage: Shortage, resources: Sequence[str], evidence: Evidence, place: str) -> Row:
     """Return a row such as "no GPUs, at most 500m cpu on any of 3 nodes"."""
     most_free = {name: shortage.most_free(name) for name in resources}
-    phrases = [f"no {evidence.unit(name).noun}" for name, free in most_free.items() if not free]
-    amounts = [evidence.unit(name).amount(free) for name, free in most_free.items() if free]
+    phrases = [
+        f"no {evidence.display_unit(name).noun}" for name, free in most_free.items() if not free
+    ]
+    amounts = [
+        evidence.display_unit(name).format_with_noun(free)
+        for name, free in most_free.items()
+        if free
+    ]
     if amounts:
         at_most = "at most " if len(shortage.causes_by_resource[resources[0]]) > 1 else ""
         phrases.append(f"{at_most}{join_all(amounts)}")
@@ -293,12 +307,14 @@ def _free_row(shortage: Shortage, resources: Sequence[str], evidence: Evidence, 
     if shortage.resource in (CPU, MEMORY) and shortage.is_scattered:
         totals = []
         for name in resources:
-            unit = evidence.unit(name)
+            unit = evidence.display_unit(name)
             total = shortage.total_free(name)
             # A suffix such as "m" or "Gi" already shows which resource is meant.
-            totals.append(unit.number(total) if unit.suffix else unit.amount(total))
+            totals.append(
+                unit.format_number(total) if unit.suffix else unit.format_with_noun(total)
+            )
         text += f", {join_all(totals)} in total"
-    return Row(Label.FREE, text, is_computed=True)
+    return Row(Label.FREE, text, is_from_simulation=True)
 
 
 def _slots_row(shortage: Shortage, place: str) -> Row:
@@ -308,7 +324,9 @@ def _slots_row(shortage: Shortage, place: str) -> Row:
     if len(sizes) > 1:
         limit = f"{min(sizes)} to {limit}"
     per_node = inflect(len(shortage.causes_by_resource[PODS]), "", " each")
-    return Row(Label.FREE, f"no pod slot {place} (maximum {limit}{per_node})", is_computed=True)
+    return Row(
+        Label.FREE, f"no pod slot {place} (maximum {limit}{per_node})", is_from_simulation=True
+    )
 
 
 def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
@@ -320,24 +338,26 @@ def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence)
     where = f"on the largest node{evidence.node_scope_text}"
     if len(shortage.nodes) == 1:
         where = f"on {shortage.closest_node}"
-    elif shortage.others:
+    elif shortage.other_rejection_groups:
         where = f"on the largest of {len(shortage.nodes)} nodes"
     nodes = {name: evidence.cluster.nodes[shortage.roomiest_node(name)] for name in resources}
     sizes = {name: node.allocatable.get(name, 0) for name, node in nodes.items()}
-    if amounts := [evidence.unit(name).amount(size) for name, size in sizes.items()]:
+    if amounts := [
+        evidence.display_unit(name).format_with_noun(size) for name, size in sizes.items()
+    ]:
         text = f"{join_all(amounts)} allocatable {where}"
         usable = [
-            evidence.unit(name).amount(shortage.most_usable(name))
+            evidence.display_unit(name).format_with_noun(shortage.most_usable(name))
             for name, size in sizes.items()
             if shortage.most_usable(name) < size
-            and (shortage.need(name) <= size or shortage.barely_exceeds_all(name))
+            and (shortage.requested_amount(name) <= size or shortage.barely_exceeds_all(name))
         ]
         if usable:
             text += f", and at most {join_all(usable)} after its DaemonSets"
-        yield Row(Label.FOUND, text, is_computed=True)
+        yield Row(Label.FOUND, text, is_from_simulation=True)
     for name, size in sizes.items():
         pods = [pod for pod in nodes[name].daemon_pods if pod.requests.get(name)]
-        if pods and shortage.need(name) <= size:
+        if pods and shortage.requested_amount(name) <= size:
             yield _daemons_row(pods, name, size - shortage.most_usable(name), evidence)
 
 
@@ -346,14 +366,14 @@ def _daemons_row(pods: Sequence[PodView], resource: str, taken: int, evidence: E
 
     If one of several pods takes more than half of that, the row names it.
     """
-    unit = evidence.unit(resource)
+    unit = evidence.display_unit(resource)
     largest = max(pods, key=lambda pod: pod.requests[resource])
     name = evidence.workload_of(largest.pod)
     largest_request = largest.requests[resource]
     holders = inflect(len(pods), name, "DaemonSets and static pods")
-    text = f"{holders} ({unit.amount(taken, needed=True)} on that node)"
+    text = f"{holders} ({unit.format_with_noun(taken, needed=True)} on that node)"
     if len(pods) > 1 and 2 * largest_request > taken:
-        text += f", mostly {name} ({unit.number(largest_request)})"
+        text += f", mostly {name} ({unit.format_number(largest_request)})"
     return Row(Label.USED_BY, text)
 
 
@@ -364,7 +384,7 @@ def used_by_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     could not be compared with the Free row, which is about one node.
     """
     resource = shortage.resource
-    unit = evidence.unit(resource)
+    unit = evidence.display_unit(resource)
     nodes = (
         list(shortage.causes_by_resource[resource])
         if is_extended_resource(resource)
@@ -376,7 +396,11 @@ def used_by_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     ranked = sorted(amount_by_holder.items(), key=lambda item: (-item[1], item[0]))
     shares = _sum_up_rest(ranked, "other")
     is_bare_number = unit.is_gpu or (resource == CPU and not unit.suffix)
-    show = unit.amount if len(shortage.resources) > 1 or is_bare_number else unit.number
+    show = (
+        unit.format_with_noun
+        if len(shortage.resources) > 1 or is_bare_number
+        else unit.format_number
+    )
     text = ", ".join(f"{name} ({show(amount)})" for name, amount in shares)
     if len(nodes) > 1:
         yield Row(Label.USED_BY, f"on {len(nodes)} nodes: {text}")
@@ -385,7 +409,7 @@ def used_by_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     node = nodes[0]
     used = amount_by_holder.total()
     size = evidence.cluster.nodes[node].allocatable.get(resource, 0)
-    fullness = f"{unit.number(used)} of {show(size)} on {node}"
+    fullness = f"{unit.format_number(used)} of {show(size)} on {node}"
     if len(shares) > 1:
         row = Row(Label.USED_BY, f"{fullness}: {text}", usage=Usage(used, size))  # drawn as a bar
     else:
@@ -403,10 +427,10 @@ def _node_for_holders(shortage: Shortage, evidence: Evidence) -> str:
     """
     resource, closest = shortage.resource, shortage.closest_node
     causes = shortage.causes_by_resource[resource]
-    if shortage.is_mixed or closest not in shortage.near_nodes:
+    if shortage.differs_by_node or closest not in shortage.nodes_lacking_only_scarcest:
         return closest
-    for node in (closest, *shortage.near_nodes):
-        if causes[node].short_by() == causes[closest].short_by():
+    for node in (closest, *shortage.nodes_lacking_only_scarcest):
+        if causes[node].missing_amount() == causes[closest].missing_amount():
             largest = _requests_by_holder([node], resource, evidence).most_common(1)
             if largest and largest[0][0] != evidence.own_workload:
                 return node
@@ -439,7 +463,7 @@ def _requests_by_holder(nodes: Sequence[str], resource: str, evidence: Evidence)
 
 def _holder_name(pod: PodView, evidence: Evidence) -> str:
     if pod.terminating:
-        return f"terminating pod {evidence.name(pod.key)}"
+        return f"terminating pod {evidence.relative_name(pod.key)}"
     if is_resized(pod.pod):
-        return f"pod {evidence.name(pod.key)} during its resize"
+        return f"pod {evidence.relative_name(pod.key)} during its resize"
     return evidence.workload_of(pod.pod)

@@ -24,7 +24,7 @@ _LACK_OF_ROOM: Final = (InsufficientResource, TooManyPods)
 _NEARLY_ENOUGH: Final = 0.75
 """A node that could give this share of a request is only a little too small for it."""
 MAX_NEAR_NODES: Final = 20
-"""The most nodes in `Shortage.near_nodes`."""
+"""The most nodes in `Shortage.nodes_lacking_only_scarcest`."""
 
 
 class Shortage(Record, dict=True):
@@ -34,14 +34,14 @@ class Shortage(Record, dict=True):
     """Names of the nodes that lack room."""
     traces: Traces
     """The causes for which each evaluated node rejects the pod, also outside `nodes`."""
-    others: tuple[RejectionGroup, ...]
+    other_rejection_groups: tuple[RejectionGroup, ...]
     """The groups of nodes that the pod may use, but that reject it for another reason."""
     cluster: ClusterView
 
     @classmethod
     def of(cls, attempt: Attempt, funnel: Funnel, cluster: ClusterView) -> Self | None:
         """Return the shortage; None if the pod fits, or if no node that it may use lacks room."""
-        groups = () if attempt.winners else funnel.remaining_groups
+        groups = () if attempt.best_nodes else funnel.remaining_groups
         if groups and all(group.is_control_plane for group in groups):
             # Only the control plane passes the other checks, but the pod is not meant for it. So
             # look at the nodes that have none of a requested resource instead.
@@ -50,11 +50,11 @@ class Shortage(Record, dict=True):
         if not short:
             return None
         others = tuple(group for group in groups if not isinstance(group.cause, _LACK_OF_ROOM))
-        shortage = cls(_nodes_of(short), attempt.grouped, others, cluster)
-        if others and shortage.too_small:
+        shortage = cls(_nodes_of(short), attempt.grouped_traces, others, cluster)
+        if others and shortage.are_nodes_too_small:
             # A cordon, for example, is beside the point on a node that is too small as well.
-            everywhere = cls(_nodes_of(groups), attempt.grouped, (), cluster)
-            return everywhere if everywhere.too_small else shortage
+            everywhere = cls(_nodes_of(groups), attempt.grouped_traces, (), cluster)
+            return everywhere if everywhere.are_nodes_too_small else shortage
         return shortage
 
     @cached_property
@@ -62,9 +62,9 @@ class Shortage(Record, dict=True):
         """The amounts on those of `nodes` that lack each resource, by resource and node name."""
         without_slots: dict[str, InsufficientResource] = {}
         for group in self.traces.alike:
-            for cause in group.example.causes:
+            for cause in group.first_trace.causes:
                 if isinstance(cause, TooManyPods):
-                    without_slots |= dict.fromkeys(group.causes, _as_resource(cause))
+                    without_slots |= dict.fromkeys(group.causes_by_node, _as_resource(cause))
         on_all_nodes = dict(self.traces.insufficient_by_resource)
         if without_slots:
             on_all_nodes[PODS] = without_slots
@@ -79,7 +79,11 @@ class Shortage(Record, dict=True):
         """Return the resources that a node lacks, by name; empty if it is not among `nodes`."""
         if not any(node in by_node for by_node in self.causes_by_resource.values()):
             return {}
-        causes = (_as_resource(c) for c in self.traces.causes[node] if isinstance(c, _LACK_OF_ROOM))
+        causes = (
+            _as_resource(c)
+            for c in self.traces.causes_by_node[node]
+            if isinstance(c, _LACK_OF_ROOM)
+        )
         return {cause.resource: cause for cause in causes}
 
     @property
@@ -88,7 +92,7 @@ class Shortage(Record, dict=True):
         return tuple(self.causes_by_resource)
 
     @cached_property
-    def short_everywhere(self) -> tuple[str, ...]:
+    def short_on_all_nodes(self) -> tuple[str, ...]:
         """The resources that are short on every node, the scarcest first."""
         names = [
             name
@@ -102,37 +106,37 @@ class Shortage(Record, dict=True):
     @cached_property
     def resource(self) -> str:
         """The scarcest resource, on which the explanation focuses."""
-        if self.short_everywhere:
-            return self.short_everywhere[0]
+        if self.short_on_all_nodes:
+            return self.short_on_all_nodes[0]
         best_node = min(self.nodes, key=self._total_missing_fraction)
         return max(self.lacking_on(best_node).values(), key=_missing_fraction).resource
 
     @cached_property
-    def is_mixed(self) -> bool:
+    def differs_by_node(self) -> bool:
         """Whether the nodes lack different resources.
 
         The largest free amounts then mislead: one node may have the cpu, and another the memory.
         """
-        if not self.short_everywhere:
+        if not self.short_on_all_nodes:
             return True
         if self.resource == PODS or is_extended_resource(self.resource):
             return False  # these decide, whatever else is short
-        return len(self.lacking_on(self._node_with_most_free)) > len(self.short_everywhere)
+        return len(self.lacking_on(self._node_with_most_free)) > len(self.short_on_all_nodes)
 
     @cached_property
     def closest_node(self) -> str:
         """The name of the node that comes closest to fitting the pod."""
         return (
             min(self._large_enough_nodes, key=self._total_missing_fraction)
-            if self.is_mixed
+            if self.differs_by_node
             else self._node_with_most_free
         )
 
     @cached_property
-    def near_nodes(self) -> list[str]:
+    def nodes_lacking_only_scarcest(self) -> list[str]:
         """The nodes that lack only the scarcest resource, those that lack the least first."""
         causes = self.causes_by_resource[self.resource]
-        nodes = sorted(causes, key=lambda node: (causes[node].short_by(), node))
+        nodes = sorted(causes, key=lambda node: (causes[node].missing_amount(), node))
         return list(
             islice((node for node in nodes if len(self.lacking_on(node)) == 1), MAX_NEAR_NODES)
         )
@@ -147,17 +151,17 @@ class Shortage(Record, dict=True):
     def _node_with_most_free(self) -> str:
         """The node that lacks the least of the scarcest resource."""
         causes = self.causes_by_resource[self.resource]
-        return min(self._large_enough_nodes, key=lambda node: causes[node].short_by())
+        return min(self._large_enough_nodes, key=lambda node: causes[node].missing_amount())
 
     @property
     def is_scattered(self) -> bool:
         """Whether the nodes together have enough free for the pod, although no single one has."""
-        return not self.too_small and all(
-            self.total_free(name) >= self.need(name) for name in self.short_everywhere
+        return not self.are_nodes_too_small and all(
+            self.total_free(name) >= self.requested_amount(name) for name in self.short_on_all_nodes
         )
 
     @cached_property
-    def too_small(self) -> bool:
+    def are_nodes_too_small(self) -> bool:
         """Whether every node would lack room even if it ran only its DaemonSets' pods."""
         causes_by_resource = self.causes_by_resource.values()
         smaller_nodes = self._nodes_smaller_than_pod
@@ -169,18 +173,18 @@ class Shortage(Record, dict=True):
                 return False
         return True
 
-    def exceeds_all(self, resource: str) -> bool:
+    def exceeds_every_node(self, resource: str) -> bool:
         """Return whether no node could ever give the pod enough of this resource."""
         causes = self.causes_by_resource.get(resource, {})
         return len(causes) == len(self.nodes) and all(starmap(self._never_fits, causes.items()))
 
     def barely_exceeds_all(self, resource: str) -> bool:
         """Return whether no node could give the pod enough of a resource, but one nearly could."""
-        if not self.exceeds_all(resource):
+        if not self.exceeds_every_node(resource):
             return False
-        return self.most_usable(resource) >= _NEARLY_ENOUGH * self.need(resource)
+        return self.most_usable(resource) >= _NEARLY_ENOUGH * self.requested_amount(resource)
 
-    def need(self, resource: str) -> int:
+    def requested_amount(self, resource: str) -> int:
         """Return the amount that the pod requests of one of the `resources`."""
         return next(iter(self.causes_by_resource[resource].values())).requested
 
@@ -204,7 +208,7 @@ class Shortage(Record, dict=True):
         """Return the allocatable amounts of the nodes that lack the resource."""
         return {cause.allocatable for cause in self.causes_by_resource[resource].values()}
 
-    def allocatable(self, resource: str) -> int:
+    def largest_allocatable(self, resource: str) -> int:
         """Return the allocatable amount of the largest node that lacks the resource."""
         return max(self.sizes(resource))
 
@@ -219,8 +223,8 @@ class Shortage(Record, dict=True):
 
     def roomiest_node(self, resource: str) -> str:
         """Return the node on which one pod could get the most of the resource."""
-        size = self.allocatable(resource)
-        if self.need(resource) > size:  # saves adding up the DaemonSets of all nodes
+        size = self.largest_allocatable(resource)
+        if self.requested_amount(resource) > size:  # saves adding up the DaemonSets of all nodes
             nodes = self.cluster.nodes
             return next(n for n in self.nodes if nodes[n].allocatable.get(resource, 0) >= size)
         return max(self.nodes, key=lambda node: self.usable(node, resource))
@@ -230,9 +234,9 @@ class Shortage(Record, dict=True):
         """The nodes whose whole allocatable amount of some resource is below the pod's request."""
         nodes: set[str] = set()
         for group in self.traces.alike:
-            for cause in group.example.causes:
+            for cause in group.first_trace.causes:
                 if isinstance(cause, _LACK_OF_ROOM) and exceeds_node(_as_resource(cause)):
-                    nodes.update(group.causes)  # its keys are the names of the nodes
+                    nodes.update(group.causes_by_node)  # its keys are the names of the nodes
         return nodes
 
     def _total_missing_fraction(self, node: str) -> float:
@@ -247,11 +251,11 @@ class Shortage(Record, dict=True):
 
     def _scarcity(self, resource: str) -> tuple[bool, bool, bool, float]:
         """Return a sort key that is higher for a resource that is harder to get."""
-        no_node_has_any = not self.allocatable(resource)
+        no_node_has_any = not self.largest_allocatable(resource)
         least_missing = min(map(_missing_fraction, self.causes_by_resource[resource].values()))
         return (
             no_node_has_any,
-            self.exceeds_all(resource),
+            self.exceeds_every_node(resource),
             is_extended_resource(resource),
             least_missing,
         )
@@ -270,4 +274,4 @@ def _as_resource(cause: InsufficientResource | TooManyPods) -> InsufficientResou
 
 def _missing_fraction(cause: InsufficientResource) -> float:
     """Return the missing amount as a fraction of the node's allocatable amount."""
-    return cause.short_by() / max(1, cause.allocatable)
+    return cause.missing_amount() / max(1, cause.allocatable)

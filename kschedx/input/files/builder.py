@@ -133,7 +133,7 @@ class SnapshotBuilder:
         skipped.
         """
 
-    def skip(self, kind: str) -> None:
+    def count_skipped(self, kind: str) -> None:
         """Count a skipped object of this kind. Pass "" for a document without a kind."""
         self._skipped[kind] += 1
 
@@ -154,7 +154,7 @@ class SnapshotBuilder:
         """
         self._keep_unread(name_of_kind(api_version, kind), value)
         if not self._add_status(api_version, kind, value):
-            self.skip(kind)
+            self.count_skipped(kind)
 
     def _keep_unread(self, kind: str, original: Original) -> None:
         """Keep an object that has no type, so that a manifest can be compared with it."""
@@ -208,7 +208,7 @@ class SnapshotBuilder:
         metadata = item.metadata
         # Of ConfigMaps, only the few with the names in `kind.only_names` are read.
         if kind.only_names and metadata.name not in kind.only_names:
-            self.skip(kind.name)
+            self.count_skipped(kind.name)
             self._keep_unread(
                 kind.name, original if isinstance(original, dict) else bytes(original)
             )
@@ -301,9 +301,9 @@ class SnapshotBuilder:
         """Return the objects of a kind that were added so far, by key."""
         return self._objects.get(kind, {})  # type: ignore[return-value]
 
-    def namespaces(self) -> dict[type[Object], frozenset[str]]:
+    def namespaces_by_kind(self) -> dict[type[Object], frozenset[str]]:
         """Return the namespaces in which each kind was read so far."""
-        by_kind = dict(Snapshot(self._objects).read_in or {})
+        by_kind = dict(Snapshot(self._objects).namespaces_read or {})
         for kind, namespaces in self._listed_namespaces.items():
             by_kind[kind] = by_kind.get(kind, frozenset()) | namespaces
         return by_kind
@@ -352,7 +352,7 @@ class SnapshotBuilder:
         metadata = value.get("metadata") if isinstance(value, dict) else None
         name = metadata.get("name") if isinstance(metadata, dict) else None
         if kind.only_names and name not in kind.only_names:
-            self.skip(kind.name)
+            self.count_skipped(kind.name)
             if isinstance(metadata, dict):
                 self._keep_unread(kind.name, value)
                 namespace = metadata.get("namespace") or self._namespace
@@ -370,7 +370,9 @@ class SnapshotBuilder:
         try:
             item = convert(value, kind.type)
         except WrongTypeError as error:
-            if kind.source is PodMetrics:  # Metrics are optional, so faulty ones are dropped.
+            if (
+                kind.type_or_deferred is PodMetrics
+            ):  # Metrics are optional, so faulty ones are dropped.
                 return
             raise _wrong_type_error(error, value, kind, source) from error
         self.add(kind, item, source, value)
@@ -434,21 +436,21 @@ class SnapshotBuilder:
         snapshot = Snapshot(
             objects=self._objects,
             complete=complete or annotations.get(COMPLETE) == "true",
-            unread=frozenset(kind for kind in unread if kind),
-            not_asked=frozenset() if complete else self._kinds_not_asked_for(),
+            unreadable_kinds=frozenset(kind for kind in unread if kind),
+            unrequested_kinds=frozenset() if complete else self._kinds_not_asked_for(),
             version=annotations.get(VERSION) or self._newest_kubelet(),
             taken_at=annotations.get(TAKEN_AT),
             redacted=annotations.get(REDACTED) == "true",
             may_lack_fields=is_saved,
             lacks_history=is_saved and HISTORY not in annotations,
-            lacks_switches=is_saved and SWITCHES not in annotations,
+            lacks_injector_annotations=is_saved and SWITCHES not in annotations,
             lacks_pods=LACKS_PODS in annotations and not complete,
-            lacks_warnings=LACKS_WARNINGS in annotations,
+            lacks_warning_events=LACKS_WARNINGS in annotations,
             other_config_maps=frozenset(self._other_config_maps),
             sources=self._sources,
-            originals=self._originals,
-            unread_objects=self._unread_objects,
-            read_in=self.namespaces(),
+            original_documents=self._originals,
+            untyped_objects=self._unread_objects,
+            namespaces_read=self.namespaces_by_kind(),
         )
         # Custom resources that turn out to own nothing and report nothing count as skipped.
         snapshot, unrelated = without_unrelated_custom_objects(with_relevant_events(snapshot))
@@ -456,7 +458,7 @@ class SnapshotBuilder:
             group, kind_name, _ = item.identity
             # A kind with a type of its own was read as well, so it is not skipped.
             if kinds.kind_of(f"{group}/", kind_name) is None:
-                self.skip(kind_name)
+                self.count_skipped(kind_name)
         notes = tuple(self.notes())
         warnings = tuple(dict.fromkeys(self._cut_off_warnings))
         return replace(

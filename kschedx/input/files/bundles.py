@@ -311,7 +311,7 @@ def _answered_queries(content: bytes) -> tuple[BundleEntry, ...]:
         return ()
     answered: list[BundleEntry] = []
     for entry, has_succeeded in succeeded.items():
-        if entry is None or not has_succeeded or entry.kind.custom:
+        if entry is None or not has_succeeded or entry.kind.is_custom:
             continue
         # A query counts only if it names a namespace exactly when the kind is namespaced.
         if entry.kind.namespaced == bool(entry.namespace):

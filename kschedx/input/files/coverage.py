@@ -49,7 +49,7 @@ def describe_missing_nodes(snapshot: Snapshot) -> str:
 def lacks_node_pools(snapshot: Snapshot) -> bool:
     """Return whether nodes belong to Karpenter, but its NodePools were not read."""
     nodes = snapshot.all(Node).values()
-    return not snapshot.read(NodePool) and any(NODE_POOL in node.labels for node in nodes)
+    return not snapshot.was_read(NodePool) and any(NODE_POOL in node.labels for node in nodes)
 
 
 def describe_missing_node_pools(snapshot: Snapshot) -> str:
@@ -78,7 +78,9 @@ def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
     )
     if not claims_must_exist:
         return snapshot
-    return replace(snapshot, unread=snapshot.unread | {kind.name for kind in DEVICE_KINDS})
+    return replace(
+        snapshot, unreadable_kinds=snapshot.unreadable_kinds | {kind.name for kind in DEVICE_KINDS}
+    )
 
 
 def describe_missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
@@ -95,7 +97,7 @@ def describe_missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str
             f"the pods of {format_count(len(missing), 'namespace')} ({join_names(missing)}) "
             "were not read: nodes with such pods have less room than shown"
         )
-    namespaces = listed_in or (snapshot.read_in or {}).get(Pod, ())
+    namespaces = listed_in or (snapshot.namespaces_read or {}).get(Pod, ())
     if not namespaces:
         return ""
     # A bundle of all namespaces would have lists even for those that have no pods.

@@ -9,7 +9,7 @@ slowest:
 3. Everything else, including items that these paths refuse, is first decoded to plain values
    (dicts, lists and scalars), which `ValueReader` converts leniently.
 
-A document is `discovered` if it was found in a folder or an archive, and not named by the user.
+A document is `is_from_folder_or_archive` if it was found in a folder or an archive, and not named by the user.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ def read_document(document: Document, builder: SnapshotBuilder) -> None:
     start = document.content[:64].lstrip()[:2] or document.content.strip()[:2]
     if not start:
         # An empty file is an error only if the user named it, and not in a folder or archive.
-        if not document.discovered:
+        if not document.is_from_folder_or_archive:
             raise KschedxError(
                 "empty-file", f"{document.name}: empty", hint="did the command that wrote it fail?"
             )
@@ -98,7 +98,7 @@ def read_document(document: Document, builder: SnapshotBuilder) -> None:
         content = b"\n" * preamble[0].count(b"\n") + document.content[preamble.end() :]
         _read_json_or_flow_yaml(replace(document, content=content), builder)
     elif (
-        not document.discovered
+        not document.is_from_folder_or_archive
         and (data := extract_data_blocks(document.content)) != document.content
     ):
         # This is Markdown with YAML or JSON in code blocks.
@@ -427,7 +427,9 @@ def _read_yaml(document: Document, builder: SnapshotBuilder) -> None:
     for parsed in yaml_documents:
         if parsed.value is not None:
             source = Source(document.name, parsed.line, 1)
-            ValueReader(document, builder, source, parsed.places, from_yaml=True).read(parsed.value)
+            ValueReader(document, builder, source, parsed.object_positions, from_yaml=True).read(
+                parsed.value
+            )
 
 
 def _yaml_text(document: Document) -> str:

@@ -34,7 +34,7 @@ def describe_replaced(duplicates: Iterable[Duplicate]) -> Iterator[tuple[Source,
     for earlier, later in duplicates:
         by_files.setdefault((earlier.source.file, later.source.file), []).append(earlier)
     for (earlier_file, later_file), replaced in by_files.items():
-        names = [f"{manifest.kind} {manifest.item.name}" for manifest in replaced]
+        names = [f"{manifest.kind} {manifest.metadata_object.name}" for manifest in replaced]
         replacer = "a later document" if later_file == earlier_file else later_file
         message = (
             f"{replacer} defines {join_few_names(names)} too, "

@@ -299,12 +299,12 @@ class ManifestText:
             path="".join(steps).lstrip("."),
             place=Source(self._name, line_number, start + 1),
             template=template,
-            before=self._safe_prefix(line[:start], parent_keys),
+            text_before=self._safe_prefix(line[:start], parent_keys),
             text=text,
-            after=after,
+            text_after=after,
             line=line_number,
             value=scalar or "",
-            address=match.address,
+            path_segments=match.address,
         )
 
     def _safe_prefix(self, prefix: str, parent_keys: list[_Node]) -> str:

@@ -29,13 +29,13 @@ class GitOpsObject(Record):
     source: Source
     text: bytes = b""
     """The content of the file of `source`."""
-    is_final: bool = False
+    is_applied_as_is: bool = False
     """Whether the tool is known to apply it as it is, so that no patch can add a missing field."""
     may_be_overridden: bool = True
     """Whether a patch of Flux that was not rendered may replace its values."""
     has_default_values: bool = False
     """Whether it comes from a chart that was rendered without the values of an installation."""
-    generated: tuple[dict[str, Any], ...] = ()
+    generated_applications: tuple[dict[str, Any], ...] = ()
     """For an ApplicationSet that was expanded, its Applications."""
 
     @property

@@ -81,10 +81,10 @@ class HookRules(Record):
     If False, both its install hooks and its upgrade hooks are assumed to run.
     """
 
-    def events(self, item: Object) -> tuple[str, ...]:
+    def trigger_events(self, item: Object) -> tuple[str, ...]:
         """Return the events that trigger the hook; empty if the object is not a hook."""
         option = self._hook_annotation(item)
-        return tuple(option.words(item.metadata)) if option else ()
+        return tuple(option.values_in(item.metadata)) if option else ()
 
     def _hook_annotation(self, item: Object) -> ToolOption | None:
         """Return the annotation that makes the object a hook for this tool; None if it has none."""
@@ -101,7 +101,7 @@ class HookRules(Record):
         """
         skips_install = self.is_upgrade and self.deploy_tool is not ARGO_CD
         skipped = _INSTALL_EVENTS if skips_install else frozenset()
-        return [event for event in self.events(item) if event not in skipped]
+        return [event for event in self.trigger_events(item) if event not in skipped]
 
     def hooks(self, items: Iterable[Object]) -> list[Hook]:
         """Return the hooks among `items` that run in the current deploy, in order of execution."""
@@ -115,7 +115,7 @@ class HookRules(Record):
                 if event and runs_to_completion(item):
                     runs_alone = self._hook_annotation(item) == HELM_HOOK
                     keeps_earlier_run = not self.deletes_first(item)
-                    order = self.order(item)
+                    order = self.weight_or_wave(item)
                     hooks.append(
                         Hook(item, event, runs_before, order, runs_alone, keeps_earlier_run)
                     )
@@ -128,10 +128,10 @@ class HookRules(Record):
             return 0
         return -1 if _EVENTS_BEFORE.intersection(events) else 1
 
-    def order(self, item: Object) -> int:
+    def weight_or_wave(self, item: Object) -> int:
         """Return the weight or the sync wave that orders the objects of a phase; 0 if unset."""
         for hook_options in self.deploy_tool.hooks:
-            for text in hook_options.order.words(item.metadata):
+            for text in hook_options.order.values_in(item.metadata):
                 if (order := parse_integer(text)) is not None:
                     return order
         return 0
@@ -146,7 +146,7 @@ class HookRules(Record):
         """Return a hook's delete policies, such as "hook-succeeded", or else the default one."""
         policies: list[str] = []
         for hook_options in self.deploy_tool.hooks:
-            policies += hook_options.deletion.words(item.metadata)
+            policies += hook_options.deletion.values_in(item.metadata)
         if self.deploy_tool is ARGO_CD:  # Argo CD ignores the policies that it does not know.
             policies = [policy for policy in policies if policy in _POLICIES_OF_ARGO_CD]
         return policies or [BEFORE_CREATION]
@@ -163,7 +163,7 @@ class HookRules(Record):
         This is False for a hook that runs before or after them, or that does not run at all.
         """
         events = self._events_in_deploy(item)
-        is_hook = bool(self.events(item))
+        is_hook = bool(self.trigger_events(item))
         if not is_hook or _EVENTS_DURING.intersection(events):
             return True
         # Only Jobs and pods are simulated as hooks. Other hooks count as ordinary manifests.

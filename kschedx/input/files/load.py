@@ -107,5 +107,5 @@ def apply_server_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
     notes = snapshot.notes
     if len(notes) > _MAX_NOTES:
         notes = (*notes[:_MAX_NOTES], f"and {len(notes) - _MAX_NOTES:,} more notes")
-    # `as_read` keeps this state, from before any simulated change.
-    return replace(snapshot, notes=notes, as_read=replace(snapshot, as_read=None))
+    # `before_changes` keeps this state, from before any simulated change.
+    return replace(snapshot, notes=notes, before_changes=replace(snapshot, before_changes=None))

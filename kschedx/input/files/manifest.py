@@ -25,7 +25,7 @@ class Manifest(Record):
 
     api_version: str
     kind: str
-    item: Object
+    metadata_object: Object
     """An object with only the name, namespace, labels and annotations.
 
     It has a namespace even if its kind is cluster-scoped.
@@ -56,7 +56,7 @@ class Manifest(Record):
     def key(self) -> ManifestKey:
         """The object's identity. The namespace is empty if its kind is cluster-scoped."""
         known_kind = kind_of(self.api_version, self.kind)
-        item = self.item
+        item = self.metadata_object
         kind_name = known_kind.name if known_kind else name_of_kind(self.api_version, self.kind)
         has_namespace = known_kind.namespaced if known_kind else is_namespaced(kind_name)
         return kind_name, item.namespace if has_namespace else "", item.name

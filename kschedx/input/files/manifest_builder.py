@@ -54,7 +54,7 @@ class SkippedInput(Record):
     why: str
     remedy: str = RENDER_IT_YOURSELF
     """What the user can do to get it checked."""
-    arguments: tuple[str, ...] = ()
+    render_command: tuple[str, ...] = ()
     """The command with which the user can render the input, if kschedx does not run it itself."""
 
 
@@ -90,9 +90,11 @@ class ManifestBuilder(SnapshotBuilder):
         """Keep an object as it is written. `name` replaces its name, which may be generated."""
         manifest = Manifest.of(api_version, kind, value or {}, source, self._namespace)
         if name:
-            metadata = replace(manifest.item.metadata, name=name)
-            manifest = replace(manifest, item=replace(manifest.item, metadata=metadata))
-        if not manifest.item.name:
+            metadata = replace(manifest.metadata_object.metadata, name=name)
+            manifest = replace(
+                manifest, metadata_object=replace(manifest.metadata_object, metadata=metadata)
+            )
+        if not manifest.metadata_object.name:
             return
         earlier = self.documents.get(manifest.key)
         # Duplicates in the output of builds are reported where the builds are read.
@@ -127,14 +129,14 @@ class ManifestBuilder(SnapshotBuilder):
     ) -> None:
         # A tool's own settings file, such as an audit policy, is not applied to the cluster.
         if api_version.partition("/")[0] in SETTINGS_GROUPS and not self.is_rendered:
-            self.skip(kind)
+            self.count_skipped(kind)
             return
         self._add_document(api_version, kind, value, source)
         item = OtherResource.of(api_version, kind, value, source, self._namespace)
         if item is not None and (item.makes_pods or item.replica_range is not None):
             self.custom[item.group, kind, item.namespace, item.name] = item
             return
-        self.skip(kind)
+        self.count_skipped(kind)
 
     def add(self, kind: Kind, item: Object, source: Source, original: Original) -> None:
         whole = decode_original(original)
@@ -164,9 +166,9 @@ class ManifestBuilder(SnapshotBuilder):
             | MutatingWebhookConfiguration
             | ValidatingAdmissionPolicy,
         ):
-            self.skip(kind.name)
+            self.count_skipped(kind.name)
             return
-        if kind.custom:
+        if kind.is_custom:
             item = with_unknown_fields(item, whole)
         super().add(kind, strip_server_fields(item), source, original)
 

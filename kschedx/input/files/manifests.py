@@ -5,7 +5,7 @@ hooks, and what could not be read. `read_manifests` and `manifests_of` make it f
 
 A *plain* manifest can be applied as it is. A chart, a kustomization or a file with Flux's
 ${VARIABLES} must be *rendered* first, which this module does not do: it lists them in
-`Manifests.unrendered`, and accepts objects that were rendered elsewhere.
+`Manifests.unrendered_folders`, and accepts objects that were rendered elsewhere.
 """
 
 from __future__ import annotations
@@ -105,23 +105,23 @@ _MANIFEST_KEY: Final = lazy_compile(rb"""\b(apiVersion|kind)["']?\s*:""")
 class Manifests(Record, dict=True):
     """Objects to be applied, as they are written: without defaults or admission."""
 
-    written: Snapshot = field(default_factory=Snapshot)
+    all_objects: Snapshot = field(default_factory=Snapshot)
     """All objects of the kinds that kschedx reads, including hooks, with their sources."""
-    custom: tuple[OtherResource, ...] = ()
+    custom_resources: tuple[OtherResource, ...] = ()
     """Custom resources of unknown kinds that make pods or scale a workload."""
     notes: tuple[str, ...] = ()
-    unrendered: tuple[Unrendered, ...] = ()
+    unrendered_folders: tuple[Unrendered, ...] = ()
     """Folders whose manifests are not known until a tool renders them."""
-    unread: tuple[SkippedInput, ...] = ()
+    skipped_inputs: tuple[SkippedInput, ...] = ()
     """Objects and files that were skipped although they may create pods."""
     hook_rules: HookRules = field(default_factory=HookRules)
-    texts: Mapping[str, bytes] = field(default_factory=dict)
+    content_by_file: Mapping[str, bytes] = field(default_factory=dict)
     """The raw content of each file, by file name. Findings quote the faulty line from it."""
-    rendered: Mapping[str, bytes] = field(default_factory=dict)
+    rendered_json_by_file: Mapping[str, bytes] = field(default_factory=dict)
     """The objects that kschedx has rendered as JSON, by the name of the file that each is from."""
     stdin_as: str = ""
     """The file name to report for objects read from standard input (--stdin-filename), or empty."""
-    as_read: Manifests | None = None
+    with_real_positions: Manifests | None = None
     """These manifests with their real line numbers, before `stdin_as` replaced them.
 
     None if `stdin_as` is not set.
@@ -145,11 +145,11 @@ class Manifests(Record, dict=True):
         plain = (
             GitOpsObject(
                 manifest.kind,
-                manifest.item.namespace,
-                manifest.item.name,
+                manifest.metadata_object.namespace,
+                manifest.metadata_object.name,
                 manifest.value,
                 manifest.source,
-                self.texts.get(manifest.source.file, b""),
+                self.content_by_file.get(manifest.source.file, b""),
             )
             for manifest in self.documents.values()
             if (manifest.api_version.partition("/")[0], manifest.kind) in GITOPS_KINDS
@@ -174,10 +174,10 @@ class Manifests(Record, dict=True):
             content = json.dumps(manifest.value, default=str).encode()
             document = Document(manifest.source.file, content)
             items += _build_manifests(
-                [document], manifest.item.namespace, keeps_malformed=True
+                [document], manifest.metadata_object.namespace, keeps_malformed=True
             ).items
-        written = self.written.with_objects(map(strip_server_fields, items))
-        return replace(self, written=written, documents={**self.documents, **changed})
+        written = self.all_objects.with_objects(map(strip_server_fields, items))
+        return replace(self, all_objects=written, documents={**self.documents, **changed})
 
     def deployer(self, key: ManifestKey) -> Deployer:
         """Return what deploys an object. Each folder of plain files counts as one deployer."""
@@ -189,33 +189,41 @@ class Manifests(Record, dict=True):
         folder = manifest.source.file.rpartition("/")[0] if manifest else ""
         return Deployer(folder)
 
-    def wave(self, key: ManifestKey) -> tuple[int, int]:
+    def sync_phase_and_wave(self, key: ManifestKey) -> tuple[int, int]:
         """Return the phase and the sync wave of an object; (0, 0) unless Argo CD may deploy it."""
         manifest = self.documents.get(key)
         rules = self.hook_rules
         if manifest is None or ARGO_CD_HOOKS not in rules.deploy_tool.hooks:
             return 0, 0
         has_waves = self.deployer(key).has_waves
-        return (rules.phase(manifest.item), rules.order(manifest.item)) if has_waves else (0, 0)
+        return (
+            (rules.phase(manifest.metadata_object), rules.weight_or_wave(manifest.metadata_object))
+            if has_waves
+            else (0, 0)
+        )
 
     @property
     def items(self) -> Iterator[Object]:
         """All objects in `written`, of all kinds."""
-        return (item for by_key in self.written.objects.values() for item in by_key.values())
+        return (item for by_key in self.all_objects.objects.values() for item in by_key.values())
 
     @cached_property
-    def objects(self) -> Snapshot:
+    def applied_objects(self) -> Snapshot:
         """The objects that are applied together. Hooks, CronJobs and autoscalers are left out."""
         left_out = {HorizontalPodAutoscaler, CronJob, Lease, OtherObject}
         objects: dict[type[Object], dict[str, Object]] = {}
-        for kind, by_key in self.written.objects.items():
+        for kind, by_key in self.all_objects.objects.items():
             if kind not in left_out:
                 objects[kind] = {
                     key: item
                     for key, item in by_key.items()
                     if self.hook_rules.is_applied_normally(item)
                 }
-        return Snapshot(objects, sources=self.written.sources, originals=self.written.originals)
+        return Snapshot(
+            objects,
+            sources=self.all_objects.sources,
+            original_documents=self.all_objects.original_documents,
+        )
 
     @cached_property
     def hooks(self) -> tuple[Hook, ...]:
@@ -225,18 +233,19 @@ class Manifests(Record, dict=True):
     @property
     def cron_jobs(self) -> tuple[CronJob, ...]:
         return tuple(
-            filter(self.hook_rules.is_applied_normally, self.written.all(CronJob).values())
+            filter(self.hook_rules.is_applied_normally, self.all_objects.all(CronJob).values())
         )
 
     @property
     def replica_ranges(self) -> tuple[ReplicaRange, ...]:
         """Replica limits from HorizontalPodAutoscalers and KEDA ScaledObjects."""
         scalers = filter(
-            self.hook_rules.is_applied_normally, self.written.all(HorizontalPodAutoscaler).values()
+            self.hook_rules.is_applied_normally,
+            self.all_objects.all(HorizontalPodAutoscaler).values(),
         )
         ranges = (
             *(ReplicaRange.of(scaler, self.source(scaler)) for scaler in scalers),
-            *(resource.replica_range for resource in self.custom),
+            *(resource.replica_range for resource in self.custom_resources),
         )
         return tuple(filter(None, ranges))
 
@@ -244,7 +253,7 @@ class Manifests(Record, dict=True):
     def skipped_notes(self) -> tuple[str, ...]:
         """Notes about input that was not read, and about hooks that do not run."""
         names = [
-            f"{item.kind_name} {item.name} ({', '.join(self.hook_rules.events(item))})"
+            f"{item.kind_name} {item.name} ({', '.join(self.hook_rules.trigger_events(item))})"
             for item in self.items
             if not self.hook_rules.is_deployed(item)
         ]
@@ -257,9 +266,11 @@ class Manifests(Record, dict=True):
     @property
     def nothing_to_check(self) -> bool:
         """Whether the manifests have no workload, pod, hook or PodDisruptionBudget to check."""
-        objects = (item for items in self.objects.objects.values() for item in items.values())
+        objects = (
+            item for items in self.applied_objects.objects.values() for item in items.values()
+        )
         has_active_cron_job = any(not cron_job.spec.suspend for cron_job in self.cron_jobs)
-        has_kueue_job = any(QUEUE_LABEL in resource.labels for resource in self.custom)
+        has_kueue_job = any(QUEUE_LABEL in resource.labels for resource in self.custom_resources)
         if has_active_cron_job or has_kueue_job or self.hooks or self.has_malformed:
             return False
         checked_types = (Workload, Pod, PodDisruptionBudget, VOLCANO_JOB.if_loaded, CustomResource)
@@ -274,30 +285,36 @@ class Manifests(Record, dict=True):
         def move_source(source: Source) -> Source:
             return Source(file, 1, 1) if source.file == STDIN_NAME else source
 
-        sources = {key: move_source(source) for key, source in self.written.sources.items()}
-        custom = tuple(replace(item, source=move_source(item.source)) for item in self.custom)
+        sources = {key: move_source(source) for key, source in self.all_objects.sources.items()}
+        custom = tuple(
+            replace(item, source=move_source(item.source)) for item in self.custom_resources
+        )
         moved_documents = {
             manifest_key: replace(manifest, source=move_source(manifest.source))
             for manifest_key, manifest in self.documents.items()
         }
-        written = replace(self.written, sources=sources)
+        written = replace(self.all_objects, sources=sources)
         return replace(
             self,
-            written=written,
-            custom=custom,
+            all_objects=written,
+            custom_resources=custom,
             documents=moved_documents,
             stdin_as=file,
-            as_read=self,
+            with_real_positions=self,
         )
 
     def new_volcano_jobs(self, cluster: Snapshot) -> list[VolcanoJob]:
         """Return the Volcano jobs that the cluster does not have yet."""
         kind = VOLCANO_JOB.if_loaded
-        return [job for key, job in self.objects.all(kind).items() if key not in cluster.all(kind)]
+        return [
+            job
+            for key, job in self.applied_objects.all(kind).items()
+            if key not in cluster.all(kind)
+        ]
 
     def source(self, item: Object) -> Source | None:
         """Return the file and line of an object, or None if it is not in these manifests."""
-        return self.written.sources.get((type(item), key_of(item)))
+        return self.all_objects.sources.get((type(item), key_of(item)))
 
 
 def manifest_documents(
@@ -349,7 +366,7 @@ def manifests_of(
     """Read the manifests in `files`. `namespace` is the default for objects without one.
 
     If an object occurs twice, the later one is used, and a different earlier one is listed in
-    `Manifests.unread`. Each of `rendered` is one object as JSON, under the name of the file that it
+    `Manifests.skipped_inputs`. Each of `rendered` is one object as JSON, under the name of the file that it
     was rendered from.
 
     Raises KschedxError, with the location, for unreadable input, unrendered templates and patches.
@@ -367,7 +384,7 @@ def manifests_of(
             unread.append(_unread_file(document, document.skip_reason, remedy))
         elif skip_others:
             # Treat the file like one that was found in a folder, where anything may occur.
-            discovered = replace(document, discovered=True)
+            discovered = replace(document, is_from_folder_or_archive=True)
             if _is_plain(discovered):
                 plain.append(discovered)
             else:
@@ -386,7 +403,7 @@ def manifests_of(
     for document in skipped:
         if mentions_kind_with_pods(document.content) or _needs_variables(document):
             unread.append(_unread_file(document, "it must be rendered first", RENDER_IT_YOURSELF))
-    return replace(manifests, notes=notes, unread=(*manifests.unread, *unread))
+    return replace(manifests, notes=notes, skipped_inputs=(*manifests.skipped_inputs, *unread))
 
 
 def _unread_file(document: Document, why: str, remedy: str) -> SkippedInput:
@@ -427,7 +444,7 @@ def _is_foreign(document: Document) -> bool:
 
     Such a file belongs to another tool, and is skipped instead of being an error.
     """
-    if not document.discovered or is_manifest(document.content):
+    if not document.is_from_folder_or_archive or is_manifest(document.content):
         return False
     # `tool_for` is true for a file such as kustomization.yaml or Chart.yaml, which is not foreign.
     return not tool_for(document.name) and find_read_error(document) is not None
@@ -493,7 +510,7 @@ def _build_manifests(
             )
             for file in with_variables:
                 unrendered.append(Unrendered(WITH_VARIABLES, file.name, Source(file.name, 1, 1)))
-            return replace(manifests, unrendered=tuple(unrendered))
+            return replace(manifests, unrendered_folders=tuple(unrendered))
     rendered_by_file: dict[str, list[bytes]] = {}
     builder.is_rendered = True
     for document in rendered:
@@ -503,18 +520,18 @@ def _build_manifests(
     replaced = describe_replaced(builder.duplicates)
     return Manifests(
         written,
-        custom=tuple(builder.custom.values()),
+        custom_resources=tuple(builder.custom.values()),
         notes=tuple(note for note in written.notes if note not in written.warnings),
-        unrendered=tuple(unrendered),
-        unread=(
+        unrendered_folders=tuple(unrendered),
+        skipped_inputs=(
             *builder.patches,
             *(
                 SkippedInput("part of file", "", source.file, source, why, "check that file alone")
                 for source, why in replaced
             ),
         ),
-        texts={document.name: document.content for document in plain},
-        rendered={name: b"\n".join(parts) for name, parts in rendered_by_file.items()},
+        content_by_file={document.name: document.content for document in plain},
+        rendered_json_by_file={name: b"\n".join(parts) for name, parts in rendered_by_file.items()},
         service_accounts=tuple(builder.accounts),
         documents=builder.documents,
         has_malformed=builder.has_malformed,

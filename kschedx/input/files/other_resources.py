@@ -36,7 +36,7 @@ class ReplicaRange(Record):
     name: str
     minimum: int
     maximum: int
-    scaler: str
+    autoscaler_text: str
     """The autoscaler's kind and name, such as "ScaledObject web"."""
     starts_from_zero: bool = False
     """Whether the autoscaler also scales up a workload that has no replicas."""
@@ -64,9 +64,9 @@ class ReplicaRange(Record):
         )
 
     @property
-    def key(self) -> tuple[str, str]:
+    def autoscaler_key(self) -> tuple[str, str]:
         """The identity of the autoscaler. A ScaledObject and its HPA have the same key."""
-        return self.namespace, self.scaler
+        return self.namespace, self.autoscaler_text
 
 
 class OtherResource(Record):

@@ -56,7 +56,9 @@ class DocumentReader:
 
     def read(self, document: Document) -> None:
         """Read one document. Raises KschedxError if nothing in it can be read."""
-        if document.discovered:  # A file in a folder or an archive is never pasted text.
+        if (
+            document.is_from_folder_or_archive
+        ):  # A file in a folder or an archive is never pasted text.
             read_document(document, self._builder)
             return
         content = unwrap_code_block(document.content)

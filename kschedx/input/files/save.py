@@ -68,13 +68,13 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
             for kind, items in snapshot.objects.items()
         },
         complete=snapshot.complete,
-        unread=snapshot.unread & {kind.name for kind in kinds.ALL},
-        not_asked=snapshot.not_asked,
+        unreadable_kinds=snapshot.unreadable_kinds & {kind.name for kind in kinds.ALL},
+        unrequested_kinds=snapshot.unrequested_kinds,
         may_lack_fields=True,
-        lacks_switches=snapshot.lacks_switches,
+        lacks_injector_annotations=snapshot.lacks_injector_annotations,
         lacks_history=True,  # the allow-list drops the times and values of recent changes
         lacks_pods=snapshot.lacks_pods,
-        lacks_warnings=snapshot.lacks_warnings,
+        lacks_warning_events=snapshot.lacks_warning_events,
         version=_matching_prefix(public_words.VERSION, snapshot.version),
         taken_at=_matching_prefix(public_words.TIME, snapshot.taken_at),
     )
@@ -97,18 +97,18 @@ def encode_snapshot(
     `redacted` marks the file as having pseudonyms in place of names. With `with_tables`, pods and
     nodes are written in the compact format of `tables.py`.
     """
-    asked = {kind.name for kind in kinds.ADD_ONS} - snapshot.not_asked
+    asked = {kind.name for kind in kinds.ADD_ONS} - snapshot.unrequested_kinds
     optional_annotations = {
         # UNREAD is written even if it is empty: it shows that kschedx has saved the file, and so
         # that the objects have only some of their fields.
-        UNREAD: ",".join(sorted(snapshot.unread)),
+        UNREAD: ",".join(sorted(snapshot.unreadable_kinds)),
         VERSION: snapshot.version or None,
         TAKEN_AT: snapshot.taken_at or None,
         COMPLETE: "true" if snapshot.complete else None,
         ASKED: ",".join(sorted(asked)) if snapshot.complete else None,
         LACKS_PODS: "true" if snapshot.lacks_pods else None,
-        LACKS_WARNINGS: "true" if snapshot.lacks_warnings else None,
-        SWITCHES: None if snapshot.lacks_switches else "true",
+        LACKS_WARNINGS: "true" if snapshot.lacks_warning_events else None,
+        SWITCHES: None if snapshot.lacks_injector_annotations else "true",
         HISTORY: None if snapshot.lacks_history else "true",
         REDACTED: "true" if redacted else None,
     }

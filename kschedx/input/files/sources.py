@@ -56,7 +56,7 @@ class Document(Record):
     name: str
     """Name of the file for messages, as the user would write it."""
     content: bytes
-    discovered: bool = False
+    is_from_folder_or_archive: bool = False
     """Whether the file was found in a folder or archive, and so may hold unrelated content."""
     bundle_entry: bundles.BundleEntry | None = None
     """The kind and namespace that the file's path in a bundle implies, or None."""
@@ -136,7 +136,11 @@ def _document_in_tree(tree: bundles.BundleTree, path: str, name: str, text: byte
     content = tree.content(path, text)
     listed = tree.complete_lists(path, text)
     return Document(
-        name, content, discovered=True, bundle_entry=tree.entry_for(path), complete_lists=listed
+        name,
+        content,
+        is_from_folder_or_archive=True,
+        bundle_entry=tree.entry_for(path),
+        complete_lists=listed,
     )
 
 

@@ -64,7 +64,7 @@ class Unrendered(Record):
     folder: str
     """The folder or the file to render, or the namespace and name of the declaring object."""
     source: Source
-    why: str = ""
+    failure_reason: str = ""
     """Why rendering has failed; empty if it was not tried."""
     lacks_program: bool = False
     """Whether rendering has failed because a program such as helm is missing or unusable."""
@@ -76,14 +76,16 @@ class Unrendered(Record):
     def fails_like(self, other: Self) -> bool:
         """Return whether both have the same fault, which may have moved to another line."""
         is_same_input = (self.tool, self.folder) == (other.tool, other.folder)
-        has_same_reason = _without_positions(self.why) == _without_positions(other.why)
+        has_same_reason = _without_positions(self.failure_reason) == _without_positions(
+            other.failure_reason
+        )
         # A missing program is no fault of the input, and says nothing about either version.
         return is_same_input and has_same_reason and not self.lacks_program
 
     @property
     def render_command(self) -> tuple[str, ...]:
         """The command that renders the folder; empty if there is none, or it has just failed."""
-        if self.why and not self.lacks_program:
+        if self.failure_reason and not self.lacks_program:
             return ()
         if self.tool == CHART:
             return "helm", "template", self.folder

@@ -55,7 +55,7 @@ class ValueReader:
 
         `places` maps the id() of a value to its line and column.
         """
-        self._discovered = document.discovered
+        self._discovered = document.is_from_folder_or_archive
         """Whether the file was found in a folder or archive, and not named by the user.
 
         Content that is no Kubernetes object is then skipped, instead of being an error.
@@ -84,7 +84,7 @@ class ValueReader:
                 refuse_old_dump(value, self._source(value))
             self._read_object(value, *self._implied_type, depth=0)
         elif self._discovered:
-            self._builder.skip(_NO_KIND)
+            self._builder.count_skipped(_NO_KIND)
         elif isinstance(value, str) and _KUBECTL_TOP_ROW.search(value):
             raise KschedxError(
                 "not-an-object",
@@ -106,7 +106,7 @@ class ValueReader:
             if isinstance(item, dict):
                 self._read_object(item, api_version if kind else "", kind, depth + 1)
             else:
-                self._builder.skip(_NO_KIND)
+                self._builder.count_skipped(_NO_KIND)
 
     def _read_object(self, value: dict[str, Any], api_version: str, kind: str, depth: int) -> None:
         """Add one object, or the items of a List.

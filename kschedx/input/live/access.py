@@ -48,7 +48,7 @@ class ClusterAccess:
         self._login: Login | None = None
 
     @cached_property
-    def target(self) -> ResolvedContext:
+    def resolved_context(self) -> ResolvedContext:
         """The cluster that kubectl would use. Raises KschedxError if there is none."""
         return _resolve_target(self._options)
 
@@ -57,8 +57,8 @@ class ClusterAccess:
         # A command may connect again much later, when the kubeconfig has new credentials.
         if self._login is not None:
             self._reload_credentials()
-        self._login = self._login or Login(self.target)
-        return ClusterConnection(self.target, self._login, self._options.request_seconds)
+        self._login = self._login or Login(self.resolved_context)
+        return ClusterConnection(self.resolved_context, self._login, self._options.request_seconds)
 
     def _reload_credentials(self) -> None:
         """Reload the context's credentials from the kubeconfig.
@@ -67,10 +67,14 @@ class ClusterAccess:
         """
         with suppress(KschedxError):
             # Name the context, because the user may have switched the current one meanwhile.
-            reloaded = _resolve_target(replace(self._options, context=self.target.context or None))
-            has_same_server = reloaded.server.server == self.target.server.server
-            if reloaded != self.target and has_same_server:
-                self.target = reloaded
+            reloaded = _resolve_target(
+                replace(self._options, context=self.resolved_context.context or None)
+            )
+            has_same_server = (
+                reloaded.cluster_entry.server == self.resolved_context.cluster_entry.server
+            )
+            if reloaded != self.resolved_context and has_same_server:
+                self.resolved_context = reloaded
                 self._login = None
 
 
@@ -88,7 +92,7 @@ def _resolve_target(options: ClusterOptions) -> ResolvedContext:
         raise KschedxError("no-kubeconfig", "--context needs a kubeconfig, and there is none")
     kubeconfig = existing or Kubeconfig(())
     names_cluster = (
-        options.context or kubeconfig.current or overrides.cluster or overrides.server.server
+        options.context or kubeconfig.current or overrides.cluster or overrides.cluster_entry.server
     )
     # If nothing names a cluster, use that of the pod. Outside a pod, this raises "no kubeconfig".
     # With a kubeconfig there, the last line gives the better error, "no current context".
@@ -149,9 +153,9 @@ def _in_cluster_target() -> ResolvedContext:
     return ResolvedContext(
         context="",
         namespace=_pod_namespace(),
-        server=ClusterEntry(
+        cluster_entry=ClusterEntry(
             server=_in_cluster_url(), certificate_authority=str(_SERVICE_ACCOUNT / "ca.crt")
         ),
         user=User(token_file=str(_SERVICE_ACCOUNT / "token")),
-        shown="this pod's cluster",
+        display_name="this pod's cluster",
     )

@@ -62,7 +62,7 @@ class HttpResponse(Record):
     status: int
     headers: Mapping[str, str]
     body: bytes
-    more: Iterable[bytes] = ()
+    remaining_chunks: Iterable[bytes] = ()
     """The rest of a long body, streamed.
 
     Iterating raises NoAnswerError if the connection breaks.
@@ -86,26 +86,28 @@ class ClusterConnection:
         self, target: ResolvedContext, login: Login, request_seconds: float | None = None
     ) -> None:
         """Set up the connection. Raises KschedxError for bad credentials, certificates or proxy."""
-        self.shown = target.shown
+        self.display_name = target.display_name
         """Name of the cluster in messages, such as "context prod"."""
         self._target = target
         self._login = login
-        address = _parse_url(target.server.url, ("http", "https"))
+        address = _parse_url(target.cluster_entry.url, ("http", "https"))
         if address is None:
             raise KschedxError(
-                "kubeconfig-unusable", f"{self.shown}: the server's address is not valid"
+                "kubeconfig-unusable", f"{self.display_name}: the server's address is not valid"
             )
         self._address = address
         proxy = _proxy(target, address)
         # Phrases for error messages.
-        self._server_phrase = f"{self.shown}: the API server at {_without_user(self._address)}"
+        self._server_phrase = (
+            f"{self.display_name}: the API server at {_without_user(self._address)}"
+        )
         self._via_proxy = f" through the proxy at {_without_user(proxy)}" if proxy else ""
         self._client: Any = _create_client(target, login, proxy)
         self._timeouts = (request_seconds or _CONNECT_SECONDS, request_seconds or _READ_SECONDS)
         """The timeouts for connecting and for reading. Infinity means no timeout."""
 
     def __repr__(self) -> str:
-        return f"Cluster({self.shown})"
+        return f"Cluster({self.display_name})"
 
     def close(self) -> None:
         self._client.close()
@@ -113,13 +115,13 @@ class ClusterConnection:
     def get(
         self, path: str, *, accept: str = "application/json", seconds: float | None = None
     ) -> HttpResponse:
-        """Send one GET request. If the body exceeds PART_BYTES, the rest is in `HttpResponse.more`.
+        """Send one GET request. If the body exceeds PART_BYTES, the rest is in `HttpResponse.remaining_chunks`.
 
         `seconds` replaces the connection's timeouts for this request. Raises NoAnswerError if a
         retry may succeed, otherwise KschedxError.
         """
         headers = self._headers(accept)
-        response = self._send_get(self._target.server.url + path, headers, seconds)
+        response = self._send_get(self._target.cluster_entry.url + path, headers, seconds)
         return self._read(response, headers)
 
     def dry_run(
@@ -143,7 +145,7 @@ class ClusterConnection:
         try:
             response = self._client.pool_manager.request(
                 method,
-                f"{self._target.server.url}{path}?{urlencode({**query, 'dryRun': 'All'})}",
+                f"{self._target.cluster_entry.url}{path}?{urlencode({**query, 'dryRun': 'All'})}",
                 body=content,
                 headers=headers,
                 timeout=urllib3.Timeout(connect=connect, read=read),
@@ -159,7 +161,7 @@ class ClusterConnection:
         import urllib3
 
         headers = urllib3.HTTPHeaderDict({"Accept": accept, "User-Agent": f"kschedx/{__version__}"})
-        if not self._target.server.disable_compression:
+        if not self._target.cluster_entry.disable_compression:
             # Faster even on the same machine: the server sends plain text in many small pieces.
             headers["Accept-Encoding"] = "gzip"
         for name, value in self._login.headers():
@@ -182,7 +184,7 @@ class ClusterConnection:
             self._login.invalidate()
             raise KschedxError(
                 "not-authenticated",
-                f"{self.shown}: the API server does not accept these credentials",
+                f"{self.display_name}: the API server does not accept these credentials",
                 hint=self._login.hint,
             )
         return HttpResponse(response.status, dict(response.headers), body, more)
@@ -222,7 +224,9 @@ class ClusterConnection:
         other = _parse_url(url, (self._address.scheme,))
         if other is None or other.hostname != origin.hostname:
             return False
-        is_verified = origin.scheme == "https" and not self._target.server.insecure_skip_tls_verify
+        is_verified = (
+            origin.scheme == "https" and not self._target.cluster_entry.insecure_skip_tls_verify
+        )
         return is_verified or _port(other) == _port(origin)
 
     def _blocks(self, response: BaseHTTPResponse) -> Generator[bytes, None, None]:
@@ -338,7 +342,7 @@ def _describe_failure(error: Exception) -> str:
 
 def _proxy(target: ResolvedContext, server: SplitResult) -> SplitResult | None:
     """Return the proxy to use for the server, if any. Raises KschedxError if it is invalid."""
-    url = target.server.proxy_url or proxy_for(server, os.environ)
+    url = target.cluster_entry.proxy_url or proxy_for(server, os.environ)
     proxy = _parse_url(url, DEFAULT_PORTS)
     if url and proxy is None:
         raise _invalid_proxy_error(target)
@@ -348,7 +352,7 @@ def _proxy(target: ResolvedContext, server: SplitResult) -> SplitResult | None:
 def _invalid_proxy_error(target: ResolvedContext) -> KschedxError:
     return KschedxError(
         "proxy-unusable",
-        f"{target.shown}: the address of the proxy is not valid",
+        f"{target.display_name}: the address of the proxy is not valid",
         hint="check proxy-url and $HTTPS_PROXY: the scheme can be http, https or socks5",
     )
 
@@ -365,9 +369,11 @@ def _create_client(
     from kubernetes.client.rest import RESTClientObject
 
     urllib3.disable_warnings()
-    settings: Any = Configuration(host=target.server.url, proxy="", no_proxy="", retries=False)
-    settings.verify_ssl = not target.server.insecure_skip_tls_verify
-    settings.tls_server_name = target.server.tls_server_name
+    settings: Any = Configuration(
+        host=target.cluster_entry.url, proxy="", no_proxy="", retries=False
+    )
+    settings.verify_ssl = not target.cluster_entry.insecure_skip_tls_verify
+    settings.tls_server_name = target.cluster_entry.tls_server_name
     settings.connection_pool_maxsize = CONNECTIONS
     if proxy is not None and proxy.scheme.startswith("socks"):
         # As in Go, the proxy looks up the server's name.
@@ -402,10 +408,10 @@ def _skip_package_imports(name: str) -> None:
 def _tls_context(target: ResolvedContext, login: Login) -> ssl.SSLContext:
     """Create the TLS context with the trusted CAs and client certificate. Raises KschedxError."""
     try:
-        context = _context_with_cas(target.server)
+        context = _context_with_cas(target.cluster_entry)
     except (OSError, ValueError):
         raise KschedxError(
-            "kubeconfig-unusable", f"{target.shown}: certificate-authority cannot be used"
+            "kubeconfig-unusable", f"{target.display_name}: certificate-authority cannot be used"
         ) from None
     certificate = login.certificate()
     if certificate:
@@ -417,7 +423,7 @@ def _tls_context(target: ResolvedContext, login: Login) -> ssl.SSLContext:
                 _load_client_certificate(context, file)
             except (OSError, ValueError):
                 problem = "the client certificate and its key cannot be used"
-                raise KschedxError("no-credentials", f"{target.shown}: {problem}") from None
+                raise KschedxError("no-credentials", f"{target.display_name}: {problem}") from None
     return context
 
 

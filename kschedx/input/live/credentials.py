@@ -50,12 +50,12 @@ class Login:
     """The credentials of one user, read when needed and again when they expire."""
 
     def __init__(self, target: ResolvedContext) -> None:
-        secure = target.server.url.lower().startswith("https:")
+        secure = target.cluster_entry.url.lower().startswith("https:")
         # Like kubectl, send no credentials over plain HTTP, where anyone could read them.
         self._user = target.user if secure else User()
         self._impersonation = target.user
         """The user entry for the Impersonate-* headers, which are sent even over plain HTTP."""
-        self._shown = target.shown
+        self._shown = target.display_name
         self._read = _credentials_reader(self._user, target)
         self._lock = threading.Lock()
         self._current: Credentials | None = None
@@ -119,7 +119,7 @@ def _credentials_reader(user: User, target: ResolvedContext) -> Callable[[], Cre
     A credentials plugin is used only if the user has no token, password or client certificate.
     A token is sent beside a client certificate.
     """
-    shown = target.shown
+    shown = target.display_name
     if user.token_file:
         return _TokenFile(user.token_file, user.token, shown).read
     if user.token:
@@ -191,10 +191,10 @@ def _raise_no_credentials(shown: str, problem: str, hint: str = "") -> NoReturn:
 
 def _credentials_from_plugin(plugin: ExecConfig, target: ResolvedContext) -> Credentials:
     """Run a credentials plugin, if the user's kuberc allows it. Raises KschedxError on failure."""
-    shown = target.shown
+    shown = target.display_name
     try:
         require_plugin_allowed(plugin.command, target.kuberc)
-        status = run_plugin(plugin, target.server)
+        status = run_plugin(plugin, target.cluster_entry)
     except PluginError as error:
         _raise_no_credentials(
             shown, f"the credentials plugin {Path(plugin.command).name} {error}", error.hint

@@ -159,9 +159,9 @@ class ResolvedContext(Record):
 
     context: str
     namespace: str
-    server: ClusterEntry
+    cluster_entry: ClusterEntry
     user: User
-    shown: str
+    display_name: str
     """Name of the cluster in messages, such as "context prod"."""
     entry_names: tuple[tuple[str, str], ...] = ()
     """The names of the kubeconfig entries that identify the server, such as ("cluster", "prod").
@@ -178,7 +178,7 @@ class Overrides(Record):
 
     cluster: str = ""
     user_name: str = ""
-    server: ClusterEntry = ClusterEntry()
+    cluster_entry: ClusterEntry = ClusterEntry()
     user: User = User()
     kuberc: str = ""
 
@@ -188,7 +188,7 @@ class Overrides(Record):
         Fields that conflict with an override are cleared. For example, `--token` clears the token
         file.
         """
-        server_changes = _non_empty_fields(self.server)
+        server_changes = _non_empty_fields(self.cluster_entry)
         user_changes = _non_empty_fields(self.user)
         for changes in (server_changes, user_changes):
             for name in changes.keys() & _FIELDS_CLEARED_BY:
@@ -196,7 +196,7 @@ class Overrides(Record):
                 changes.update(_FIELDS_CLEARED_BY[name] | changes)
         return replace(
             target,
-            server=replace(target.server, **server_changes),
+            cluster_entry=replace(target.cluster_entry, **server_changes),
             user=replace(target.user, **user_changes),
             kuberc=self.kuberc,
         )
@@ -251,7 +251,7 @@ class Kubeconfig:
         context cannot be used.
         """
         name = context or self.current
-        options_name_cluster = overrides.cluster or overrides.server.server
+        options_name_cluster = overrides.cluster or overrides.cluster_entry.server
         context_entry = self._find_context(name, needed=not options_name_cluster)
         cluster = overrides.cluster or context_entry.cluster
         user = overrides.user_name or context_entry.user
@@ -274,13 +274,13 @@ class Kubeconfig:
             ResolvedContext(
                 context=name,
                 namespace=context_entry.namespace or default_namespace,
-                server=self._clusters.get(cluster, ClusterEntry()),
+                cluster_entry=self._clusters.get(cluster, ClusterEntry()),
                 user=self._users.get(user, User()) if user else User(),
-                shown="the cluster of --server" if overrides.server.server else shown,
-                entry_names=() if overrides.server.server else entries,
+                display_name="the cluster of --server" if overrides.cluster_entry.server else shown,
+                entry_names=() if overrides.cluster_entry.server else entries,
             )
         )
-        if not target.server.server:
+        if not target.cluster_entry.server:
             problem = f"{shown} names no cluster with a server"
             raise self._unusable_error(problem, "clusters", self._clusters)
         return target

@@ -113,7 +113,7 @@ _SELECTORS: Final[Mapping[type[Object], str]] = {
 }
 """Field selectors that leave out objects that are not needed: every node has a Lease."""
 
-# The values of `ListResult.reason`. Users see them in notes such as "forbidden: events".
+# The values of `ListResult.failure_reason`. Users see them in notes such as "forbidden: events".
 FORBIDDEN: Final = "forbidden"
 _NOT_SERVED: Final = "not served"
 LIST_FAILED: Final = "not read, because the server failed to list them"
@@ -132,7 +132,7 @@ NamespacedNames = Sequence[tuple[str, str]]
 class Transport(Protocol):
     """A connection that sends GET requests to one API server."""
 
-    shown: str
+    display_name: str
     """Name of the cluster in messages. It contains no secrets."""
 
     def get(self, path: str, *, accept: str = ...) -> HttpResponse:
@@ -155,7 +155,7 @@ class ListResult(Record):
     kind: Kind
     objects: Mapping[str, Object] | None
     """The objects by key, or None if they could not be read."""
-    reason: str = ""
+    failure_reason: str = ""
     """Why objects are missing, such as "forbidden"; `LIST_TRUNCATED` if only some were read."""
     namespace: str = ""
     """Namespace that was listed; empty for all namespaces."""
@@ -209,11 +209,11 @@ def read_names(
         query["fieldSelector"] = "status.phase=Pending"
     names: list[tuple[str, str]] = []
     while True:
-        path = f"{kind.path(namespace=namespace)}?{urlencode(query)}"
+        path = f"{kind.list_url_path(namespace=namespace)}?{urlencode(query)}"
         answer = cluster.get(path, accept=_METADATA_ONLY, seconds=seconds)
         if answer.status != HTTPStatus.OK:
             return names
-        page = _page_decoder(Object)(_read_whole_body(answer, cluster.shown))
+        page = _page_decoder(Object)(_read_whole_body(answer, cluster.display_name))
         names += [(item.namespace, item.name) for item in page.items]
         if not page.metadata.continue_:
             return names
@@ -240,7 +240,7 @@ class Lister:
         self.served: discovery.Discovery | None = None
         """The kinds that the server serves; None until `discover` has succeeded."""
         self.originals: dict[tuple[type[Object], str], Original] = {}
-        """The listed objects with all their fields, for `Snapshot.originals`."""
+        """The listed objects with all their fields, for `Snapshot.original_documents`."""
 
     @property
     def connections(self) -> int:
@@ -276,7 +276,7 @@ class Lister:
         """
 
         def decode(answer: HttpResponse) -> discovery.Discovery | None:
-            return discovery.Discovery.parse(_read_whole_body(answer, self._transport.shown))
+            return discovery.Discovery.parse(_read_whole_body(answer, self._transport.display_name))
 
         with suppress(_UnreadableError, _ExpiredError, KschedxError):
             self.served = self._get(discovery.PATH, decode, MAX_CUSTOM_TRIES, discovery.ACCEPT)
@@ -287,7 +287,7 @@ class Lister:
 
     def is_absent(self, kind: Kind) -> bool:
         """Return whether discovery has shown that a custom kind is not installed."""
-        return kind.custom and self.served is not None and not self.served.versions(kind)
+        return kind.is_custom and self.served is not None and not self.served.versions(kind)
 
     def read(self, kind: Kind, name: str = "", *, namespace: str = "") -> ListResult:
         """List all objects of a kind, or only those with this name or in this namespace.
@@ -299,7 +299,7 @@ class Lister:
         if self.served is not None:
             served = self.served.versions(kind)
             # Discovery leaves out the core group, so a built-in kind is always tried once.
-            if not kind.custom:
+            if not kind.is_custom:
                 served.append(versions[0])
             versions = tuple(version for version in versions if version in served)
             if served and not versions:
@@ -307,17 +307,20 @@ class Lister:
                 return ListResult(kind, None, f"not read, because they are served only as {others}")
         for version in versions:
             try:
-                objects = self._read_list(kind.path(version, namespace), kind, name)
+                objects = self._read_list(kind.list_url_path(version, namespace), kind, name)
                 return ListResult(kind, objects, namespace=namespace)
             except _UnreadableError as error:
                 reason = str(error)
                 if reason == FORBIDDEN:
                     break
             except KschedxError as error:
-                if kind.source in ESSENTIAL_KINDS or error.code not in _LIST_FAILURE_CODES:
+                if (
+                    kind.type_or_deferred in ESSENTIAL_KINDS
+                    or error.code not in _LIST_FAILURE_CODES
+                ):
                     raise
                 return ListResult(kind, None, LIST_FAILED)
-        if (kind.custom or kind.source is DEVICE_TAINT_RULE) and reason != FORBIDDEN:
+        if (kind.is_custom or kind.type_or_deferred is DEVICE_TAINT_RULE) and reason != FORBIDDEN:
             # The CRD is not installed or the feature is off, so no such object can exist.
             return ListResult(kind, {})
         return ListResult(kind, None, reason)
@@ -330,7 +333,7 @@ class Lister:
         Without `all_pages`, only one request is sent. If more objects exist, the result's reason is
         `LIST_TRUNCATED`.
         """
-        path = kind.path(namespace=namespace)
+        path = kind.list_url_path(namespace=namespace)
         selection = {"fieldSelector": selector} if selector else {}
         try:
             if all_pages:
@@ -359,7 +362,8 @@ class Lister:
             except _ExpiredError:
                 continue
         raise KschedxError(
-            "list-expired", f"{self._transport.shown}: the list of {kind.plural} keeps expiring"
+            "list-expired",
+            f"{self._transport.display_name}: the list of {kind.plural} keeps expiring",
         )
 
     def _read_pages(self, path: str, query: Mapping[str, Any], kind: Kind) -> Mapping[str, Object]:
@@ -370,7 +374,7 @@ class Lister:
         decode = (
             self._decode_streaming if "resourceVersion" in query else self._decode_whole_response
         )
-        tries = MAX_CUSTOM_TRIES if kind.custom or kind.source is Event else MAX_TRIES
+        tries = MAX_CUSTOM_TRIES if kind.is_custom or kind.type_or_deferred is Event else MAX_TRIES
         seen_tokens: set[str] = set()
         while True:
             page_path = f"{path}?{urlencode(query)}" if query else path
@@ -390,14 +394,16 @@ class Lister:
 
     def _endless_list_error(self, kind: Kind) -> KschedxError:
         return KschedxError(
-            "list-endless", f"{self._transport.shown}: the list of {kind.plural} never ends"
+            "list-endless", f"{self._transport.display_name}: the list of {kind.plural} never ends"
         )
 
     def _decode_whole_response(
         self, answer: HttpResponse, kind: Kind, *, old: bool
     ) -> tuple[_ListMeta, Mapping[str, Object]]:
         """Read a response to its end, and decode it as one page."""
-        return self._decode_page(_read_whole_body(answer, self._transport.shown), kind, old=old)
+        return self._decode_page(
+            _read_whole_body(answer, self._transport.display_name), kind, old=old
+        )
 
     def _decode_streaming(
         self, answer: HttpResponse, kind: Kind, *, old: bool
@@ -410,8 +416,8 @@ class Lister:
         def decode(part: memoryview) -> Mapping[str, Object]:
             return self._decode_page(b"".join((parts.start, part, b"}")), kind, old=old)[1]
 
-        listener = self._listener if kind.source is Pod else None
-        parts = ListParts(chain((answer.body,), answer.more), decode)
+        listener = self._listener if kind.type_or_deferred is Pod else None
+        parts = ListParts(chain((answer.body,), answer.remaining_chunks), decode)
         try:
             for items in parts:
                 objects.update(items)
@@ -436,9 +442,9 @@ class Lister:
         `old` means that the objects may need conversion from an old API version. Raises DecodeError
         if the page is not JSON.
         """
-        if kind.source is OtherObject:  # a custom kind for which kschedx has no type
+        if kind.type_or_deferred is OtherObject:  # a custom kind for which kschedx has no type
             plain = _page_decoder(dict)(body)
-            names = (kind.plural, *kind.short)
+            names = (kind.plural, *kind.short_names)
             others = (
                 reduce_to_other_object(kind.api_version, kind.kind, listed, names)
                 for listed in plain.items
@@ -459,9 +465,9 @@ class Lister:
             from kschedx.input.files.decode import read_document
 
             builder = SnapshotBuilder()
-            read_document(Document(f"{self._transport.shown}: {kind.plural}", body), builder)
+            read_document(Document(f"{self._transport.display_name}: {kind.plural}", body), builder)
             snapshot = builder.snapshot()
-            self.originals.update(snapshot.originals)
+            self.originals.update(snapshot.original_documents)
             return head.metadata, snapshot.all(kind.type)
         keys = [kind.key(item.metadata.name, item.metadata.namespace) for item in page.items]
         items = page.items
@@ -487,7 +493,7 @@ class Lister:
 
         Raises _UnreadableError, _ExpiredError, or KschedxError if the server cannot be used.
         """
-        shown = self._transport.shown
+        shown = self._transport.display_name
         timeouts = 0
         for attempt in range(1, tries + 1):
             try:
@@ -527,7 +533,7 @@ def _read_whole_body(answer: HttpResponse, shown: str) -> bytes:
     """Read the whole response body. Raises NoAnswerError, or KschedxError if it is too large."""
     blocks = [answer.body]
     size = len(answer.body)
-    for block in answer.more:
+    for block in answer.remaining_chunks:
         size += len(block)
         if size > MAX_PAGE_BYTES:
             raise KschedxError("api-unusable", f"{shown}: the API server sent a page of over 1 GiB")

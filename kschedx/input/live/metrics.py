@@ -45,7 +45,7 @@ class MetricsQuery(NamedTuple):
         query = {"labelSelector": self.labels} if self.labels else {}
         if self.name:  # a field selector needs only the RBAC verb "list", and not "get"
             query["fieldSelector"] = f"metadata.name={self.name}"
-        path = BY_TYPE[PodMetrics].path(namespace=self.namespace)
+        path = BY_TYPE[PodMetrics].list_url_path(namespace=self.namespace)
         return f"{path}?{urlencode(query)}" if query else path
 
 
@@ -103,7 +103,7 @@ def _read_list(
     if response.status != HTTPStatus.OK:
         raise _NoMetricsError
     body = bytearray(response.body)
-    for block in response.more:
+    for block in response.remaining_chunks:
         body += block
         if len(body) > _MAX_BYTES or time.monotonic() > deadline:
             raise _NoMetricsError

@@ -134,7 +134,7 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
     target = scope.parse_target(snapshot)
     kind_word, namespace, name = NamedTarget("", "", "") if scope.everything else target
     # "Troubled" objects are Pending pods, and workloads that have too few pods.
-    lacking_pods = workloads_lacking_pods(snapshot) if snapshot.read(Pod) else []
+    lacking_pods = workloads_lacking_pods(snapshot) if snapshot.was_read(Pod) else []
     troubled = [*(pod for pod in snapshot.all(Pod).values() if pod.pending), *lacking_pods]
     subjects = _find_subjects(snapshot, troubled, kind_word, namespace, name)
     names_custom_kind = any(custom_kinds_called(kind_word, lister))
@@ -171,7 +171,7 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
     snapshot = with_custom_owners(
         snapshot, lister, subjects, target, max_requests, everything=scope.everything
     )
-    if find_kind(kind_word) is BY_TYPE[CronJob] and not snapshot.read(CronJob):
+    if find_kind(kind_word) is BY_TYPE[CronJob] and not snapshot.was_read(CronJob):
         note = f"CronJobs could not be listed, so only their Jobs are known; {RIGHTS_HINT}"
         snapshot = replace(snapshot, notes=(*snapshot.notes, note))
     snapshot = with_relevant_events(snapshot)
@@ -216,7 +216,7 @@ def _with_preemption_events(snapshot: Snapshot, lister: Lister, scope: EventScop
         return snapshot
     result = lister.select(_EVENT_KIND, snapshot.only_namespace or "", f"reason={PREEMPTED}")
     if result.objects is None:
-        return replace(snapshot, notes=(*snapshot.notes, f"{result.reason}: events"))
+        return replace(snapshot, notes=(*snapshot.notes, f"{result.failure_reason}: events"))
     return snapshot.with_objects(result.objects.values())
 
 
@@ -226,7 +226,7 @@ def _with_removed_nodes(snapshot: Snapshot, lister: Lister) -> Snapshot:
     That Lease shows whether the kubelet still runs. If the cluster has no nodes and no such
     Events, all Leases of nodes are added.
     """
-    if not snapshot.read(Node):
+    if not snapshot.was_read(Node):
         return snapshot
     events = (lister.select(_EVENT_KIND, "default", "reason=RemovingNode").objects or {}).values()
     removals = sorted(
@@ -258,7 +258,7 @@ def _with_scaling_events(snapshot: Snapshot, lister: Lister) -> Snapshot:
 
 def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:
     """Add the FailedCreate Events of workloads that lack pods and have no condition to say why."""
-    lacking_pods = workloads_lacking_pods(snapshot) if snapshot.read(Pod) else []
+    lacking_pods = workloads_lacking_pods(snapshot) if snapshot.was_read(Pod) else []
     rolling_out = (
         daemon_set
         for daemon_set in snapshot.all(DaemonSet).values()
@@ -275,7 +275,7 @@ def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:
     result = lister.select(_EVENT_KIND, namespace, f"reason={FAILED_CREATE}")
     notes = snapshot.notes
     if result.objects is None:
-        notes = (*notes, f"{result.reason}: events")
+        notes = (*notes, f"{result.failure_reason}: events")
     events = (result.objects or {}).values()
     return with_relevant_events(replace(snapshot, notes=notes).with_objects(events))
 
@@ -366,15 +366,17 @@ def _with_events(
         events.update(result.objects or {})
         if result.objects is not None:
             read_namespaces.add(result.namespace)
-            if result.reason:  # the list was cut off
+            if result.failure_reason:  # the list was cut off
                 lacks_warnings = True
-                notes.add(f"{result.reason} Warnings of {result.namespace or 'all namespaces'}")
+                notes.add(
+                    f"{result.failure_reason} Warnings of {result.namespace or 'all namespaces'}"
+                )
         elif (
-            result.reason != FORBIDDEN
+            result.failure_reason != FORBIDDEN
             or result.namespace in asked_namespaces
             or waiting[result.namespace]
         ):
-            notes.add(f"{result.reason}: events")
+            notes.add(f"{result.failure_reason}: events")
             unread.add(Event.kind_name)
 
     # A pod that waits or is asked about may replace a preempted one. That pod is gone, so its
@@ -391,9 +393,9 @@ def _with_events(
     return replace(
         snapshot,
         objects={**snapshot.objects, Event: events},
-        unread=snapshot.unread | unread,
-        lacks_warnings=lacks_warnings,
-        read_in={**(snapshot.read_in or {}), Event: frozenset(read_namespaces)},
+        unreadable_kinds=snapshot.unreadable_kinds | unread,
+        lacks_warning_events=lacks_warnings,
+        namespaces_read={**(snapshot.namespaces_read or {}), Event: frozenset(read_namespaces)},
         notes=(*snapshot.notes, *sorted(notes)),
     )
 
@@ -438,8 +440,8 @@ def _read_events(
     if not all(map(_was_tried_by_scheduler, waiting)):
         all_events = lister.select(_EVENT_KIND, namespace)
         # If this list is cut off, the narrower requests below follow, so it needs no note.
-        yield replace(all_events, reason="") if all_events.objects else all_events
-        is_cut_off = bool(all_events.objects and all_events.reason)
+        yield replace(all_events, failure_reason="") if all_events.objects else all_events
+        is_cut_off = bool(all_events.objects and all_events.failure_reason)
         if not is_cut_off:
             return
     for uid in sorted(uids):
@@ -448,7 +450,7 @@ def _read_events(
         warnings = lister.select(_EVENT_KIND, namespace, "type=Warning")
         yield warnings
         # The part that was cut off may have the only sign of why a pod is not created.
-        if warnings.objects and warnings.reason:
+        if warnings.objects and warnings.failure_reason:
             yield lister.select(_EVENT_KIND, namespace, f"reason={FAILED_CREATE}")
 
 

@@ -51,7 +51,7 @@ def with_custom_owners(  # noqa: PLR0913 - what the question needs, and what it 
     """Add the custom owners of `subjects` up to the top, and the objects of the target's kind.
 
     With `everything`, add all objects of those kinds, and of each custom kind that has a Warning.
-    A kind that cannot be read is added to `Snapshot.unread`, such as "Ledger.example.com".
+    A kind that cannot be read is added to `Snapshot.unreadable_kinds`, such as "Ledger.example.com".
     """
     target_kinds = list(custom_kinds_called(target.kind_word, lister))
     wanted = [_Reference(kind, target.namespace, name="") for kind in target_kinds]
@@ -87,8 +87,8 @@ def with_custom_owners(  # noqa: PLR0913 - what the question needs, and what it 
         )
         objects = result.objects or {}
         owners |= objects
-        if result.reason:  # why the list is missing or incomplete
-            problem_by_kind[kind] = result.reason
+        if result.failure_reason:  # why the list is missing or incomplete
+            problem_by_kind[kind] = result.failure_reason
         # The name of an OtherObject has its kind in front, up to a slash.
         related_names = {*names, target.name}
         related = (
@@ -102,7 +102,7 @@ def with_custom_owners(  # noqa: PLR0913 - what the question needs, and what it 
     return replace(
         snapshot,
         objects={**snapshot.objects, OtherObject: owners},
-        unread=snapshot.unread | unread_kinds,
+        unreadable_kinds=snapshot.unreadable_kinds | unread_kinds,
         notes=(*snapshot.notes, *notes),
     )
 

@@ -64,7 +64,7 @@ _ON_DEMAND: Final = (Event, OtherObject, PodMetrics, *_GANG_REFERENCES)
 """The kinds that are not listed with the others, but only if the answer needs them."""
 
 _ResultsByType = dict[object, ListResult]
-"""The result of each list request, by the Python type of its kind (`Kind.source`)."""
+"""The result of each list request, by the Python type of its kind (`Kind.type_or_deferred`)."""
 
 
 def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
@@ -80,7 +80,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
 ) -> Snapshot:
     """Read every object that affects scheduling, without applying kschedx's defaults.
 
-    Kinds that cannot be read are listed in `Snapshot.unread`. Raises KschedxError if the server
+    Kinds that cannot be read are listed in `Snapshot.unreadable_kinds`. Raises KschedxError if the server
     cannot be used, or if a kind in `essential` cannot be read.
 
     RBAC may forbid listing pods or nodes cluster-wide. In that case, each forbidden kind is read
@@ -93,10 +93,14 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     version, taken_at = lister.version()
     lister.discover()
     skipped = _kinds_to_skip(lister, with_events=events is not None, with_operators=with_operators)
-    wanted = (kind for kind in kinds.ALL if not kind.only_names and kind.source not in _ON_DEMAND)
+    wanted = (
+        kind
+        for kind in kinds.ALL
+        if not kind.only_names and kind.type_or_deferred not in _ON_DEMAND
+    )
     cluster_wide = _read_all(lister, (kind for kind in wanted if kind not in skipped))
     cluster_wide |= _read_all(lister, _gang_kinds(lister, cluster_wide))
-    snapshot = Snapshot(version=version, taken_at=taken_at, originals=lister.originals)
+    snapshot = Snapshot(version=version, taken_at=taken_at, original_documents=lister.originals)
     config_maps = in_parallel(
         partial(lister.read, kinds.BY_TYPE[ConfigMap]),
         list(_config_map_names(cluster_wide)),
@@ -104,12 +108,12 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     )
 
     per_namespace: list[ListResult] = []
-    if any(cluster_wide[kind].reason == FORBIDDEN for kind in ESSENTIAL_KINDS):
+    if any(cluster_wide[kind].failure_reason == FORBIDDEN for kind in ESSENTIAL_KINDS):
         per_namespace = list(_read_per_namespace(namespaces, lister, cluster_wide))
         # In a target such as "ledger/x", what looked like a namespace may be a custom kind.
         if not per_namespace and any(map(lister.custom_kinds, namespaces)):
             per_namespace = list(_read_per_namespace([default_namespace], lister, cluster_wide))
-    narrowed_kinds = {result.kind.source for result in per_namespace}
+    narrowed_kinds = {result.kind.type_or_deferred for result in per_namespace}
     results = [result for kind, result in cluster_wide.items() if kind not in narrowed_kinds]
     results += per_namespace
     results += config_maps
@@ -121,25 +125,25 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
         # The kind was read neither in the whole cluster nor in single namespaces.
         if cluster_wide[kind].objects is None and kind not in narrowed_kinds:
             raise _forbidden_error(
-                cluster.shown, cluster_wide[kind], namespaces if kind is Pod else ()
+                cluster.display_name, cluster_wide[kind], namespaces if kind is Pod else ()
             )
 
     snapshot = _add_lists(snapshot, results)
-    snapshot = replace(snapshot, not_asked=frozenset(kind.name for kind in skipped))
+    snapshot = replace(snapshot, unrequested_kinds=frozenset(kind.name for kind in skipped))
     if per_namespace:
         snapshot = _mark_partial(snapshot, per_namespace)
     if events is None:
         snapshot = with_creation_failures(snapshot, lister)
     else:
         snapshot = with_events_and_owners(snapshot, lister, events)
-    return replace(_with_gitops_applications(snapshot, lister), as_stored=True)
+    return replace(_with_gitops_applications(snapshot, lister), is_from_api_server=True)
 
 
 def _kinds_to_skip(lister: Lister, *, with_events: bool, with_operators: bool) -> list[kinds.Kind]:
     """Return the kinds that the cluster may have, but that this command does not list."""
     skipped = []
     for kind in kinds.OPERATOR_KINDS:
-        is_wanted = with_operators and kind.listed
+        is_wanted = with_operators and kind.is_read_from_cluster
         if not is_wanted and not lister.is_absent(kind):
             skipped.append(kind)
     if not with_events:  # like Events, Leases are needed only to explain why a pod waits
@@ -158,7 +162,7 @@ def _read_all(lister: Lister, wanted: Iterable[kinds.Kind], namespace: str = "")
     results = in_parallel(
         partial(lister.read, namespace=namespace), largest_first, lister.connections
     )
-    return {result.kind.source: result for result in results}
+    return {result.kind.type_or_deferred: result for result in results}
 
 
 def _gang_kinds(lister: Lister, results: _ResultsByType) -> Iterator[kinds.Kind]:
@@ -192,7 +196,9 @@ def _read_per_namespace(
     `cluster_wide` holds the results of the cluster-wide attempts. Yield one result per kind and
     namespace. A namespace is skipped if its pods cannot be read.
     """
-    forbidden = [result.kind for result in cluster_wide.values() if result.reason == FORBIDDEN]
+    forbidden = [
+        result.kind for result in cluster_wide.values() if result.failure_reason == FORBIDDEN
+    ]
     for namespace in namespaces:
         results = _read_all(lister, (kind for kind in forbidden if kind.namespaced), namespace)
         pods = (cluster_wide | results)[Pod]
@@ -208,7 +214,7 @@ def _forbidden_error(
     `tried_namespaces` names the namespaces that were tried after the cluster-wide request failed.
     """
     plural = result.kind.plural
-    reason = result.reason
+    reason = result.failure_reason
     if tried_namespaces:
         return KschedxError(
             "forbidden",
@@ -234,18 +240,20 @@ def _add_lists(snapshot: Snapshot, results: Sequence[ListResult]) -> Snapshot:
         kind = result.kind
         if result.objects is None:
             if kind not in kinds.ADD_ONS:  # an answer that needs an add-on says so itself
-                unread_by_reason.setdefault(result.reason, set()).add(kind.plural)
+                unread_by_reason.setdefault(result.failure_reason, set()).add(kind.plural)
         # `kind.type` imports the module of a DeferredClass, which an empty list is not worth.
         # But a partial snapshot must keep the empty list, to record where the kind was read.
-        elif result.objects or is_partial or not isinstance(kind.source, DeferredClass):
+        elif result.objects or is_partial or not isinstance(kind.type_or_deferred, DeferredClass):
             earlier = objects.get(kind.type)
             objects[kind.type] = {**earlier, **result.objects} if earlier else result.objects
     return replace(
         snapshot,
         objects=objects,
         complete=True,
-        read_in=None,
-        unread=frozenset(result.kind.name for result in results if result.objects is None),
+        namespaces_read=None,
+        unreadable_kinds=frozenset(
+            result.kind.name for result in results if result.objects is None
+        ),
         notes=tuple(
             _unread_note(reason, unread_by_reason[reason]) for reason in sorted(unread_by_reason)
         ),
@@ -271,14 +279,14 @@ def _mark_partial(snapshot: Snapshot, per_namespace: Sequence[ListResult]) -> Sn
     are dropped from the snapshot. Without the pods of other namespaces, the nodes would seem
     emptier than they are.
     """
-    already_read_in = snapshot.read_in or {}
+    already_read_in = snapshot.namespaces_read or {}
     all_namespaces = {result.namespace for result in per_namespace}
     read_in: dict[type[Object], frozenset[str]] = {}
     for kind in snapshot.objects:
         namespaces = {result.namespace for result in per_namespace if result.kind.type is kind}
         # A kind without such a result was listed cluster-wide, which covers all these namespaces.
         read_in[kind] = already_read_in.get(kind, frozenset()) | (namespaces or all_namespaces)
-    snapshot = replace(snapshot, complete=False, read_in=read_in)
+    snapshot = replace(snapshot, complete=False, namespaces_read=read_in)
     pod_namespaces = [result.namespace for result in per_namespace if result.kind.type is Pod]
     if not pod_namespaces:
         return snapshot
@@ -286,7 +294,7 @@ def _mark_partial(snapshot: Snapshot, per_namespace: Sequence[ListResult]) -> Sn
     return replace(
         snapshot,
         objects={kind: items for kind, items in snapshot.objects.items() if kind is not Node},
-        unread=snapshot.unread | {Node.__name__},
+        unreadable_kinds=snapshot.unreadable_kinds | {Node.__name__},
         only_namespace=pod_namespaces[0],
         notes=(note,),
     )

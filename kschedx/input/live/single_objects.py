@@ -146,7 +146,7 @@ def _send_request(request: Callable[[], HttpResponse]) -> Reply:
     """Send a request, and turn its response or its timeout into a Reply."""
     try:
         response = request()
-        body = b"".join((response.body, *response.more))
+        body = b"".join((response.body, *response.remaining_chunks))
     except NoAnswerError as error:
         why = "it did not answer in time" if error.timed_out else "it did not answer"
         return Reply(_NO_RESPONSE, why)

@@ -106,7 +106,7 @@ class PastedTexts:
             if scrap.form != scraps.DATA:
                 self._scraps.append((scrap, source))
                 for draft in scrap.drafts:
-                    if LOST_INDENTATION in draft.damage:
+                    if LOST_INDENTATION in draft.unreadable_sections:
                         self._files_without_indentation.add(source.file)
                         self._record_damage(LOST_INDENTATION, draft, source, [])
                 continue
@@ -136,7 +136,7 @@ class PastedTexts:
             if scrap.form == scraps.EMPTY and (kind := kinds.find_kind(scrap.command.kind)):
                 self._builder.mark_listed(kind, namespace="")
         # Take this before the drafts are added: a text shows only some objects of a kind.
-        read_in = self._builder.namespaces()
+        read_in = self._builder.namespaces_by_kind()
 
         now = self._infer_now(joined.drafts, joined.events)
         inference.complete_drafts(joined.drafts, joined.events)
@@ -156,17 +156,17 @@ class PastedTexts:
         # Nodes do count as listed, because a scheduler's message tells how many there are.
         if snapshot.all(Node):
             read_in[Node] = frozenset([""])
-        read_in[Event] = (snapshot.read_in or {}).get(Event, frozenset())
+        read_in[Event] = (snapshot.namespaces_read or {}).get(Event, frozenset())
         listed_kinds = {listed_type.kind_name for listed_type in read_in}
         unread_kinds = {kind.name for kind in kinds.ALL} - _READABLE_KINDS - listed_kinds
         return replace(
             snapshot,
-            read_in=read_in,
+            namespaces_read=read_in,
             # If any object comes from text, the kinds that text cannot show count as not asked for.
-            not_asked=snapshot.not_asked | unread_kinds
+            unrequested_kinds=snapshot.unrequested_kinds | unread_kinds
             if self._unknown_fields
-            else snapshot.not_asked,
-            unknown=self._unknown_fields,
+            else snapshot.unrequested_kinds,
+            unknown_fields=self._unknown_fields,
             lacks_pods=not (snapshot.complete or Pod in read_in),
             taken_at=snapshot.taken_at or timestamp_before(now, 0),
             notes=(
@@ -250,7 +250,7 @@ class PastedTexts:
         for name in ("creationTimestamp", "deletionTimestamp"):
             if isinstance(metadata.get(name), int):  # an age in seconds
                 metadata[name] = timestamp_before(now, metadata[name])
-        if draft.kind == "Node" and unknown.ALLOCATABLE in draft.unknown:
+        if draft.kind == "Node" and unknown.ALLOCATABLE in draft.unknown_fields:
             set_field(value, unknown.ALLOCATABLE, allocatable_upper_bounds(draft))
         kind = kinds.find_kind(draft.kind)
         item: Object | None = None
@@ -260,17 +260,19 @@ class PastedTexts:
         elif is_custom(version := value.get("apiVersion", "")) and "kind" in value:
             item = reduce_to_other_object(version, value["kind"], value)
         else:
-            self._builder.skip(value.get("kind", ""))
+            self._builder.count_skipped(value.get("kind", ""))
             return
-        if LOST_INDENTATION not in draft.damage:  # `read` has already recorded lost indentation
-            damage = draft.damage if item else {GARBLED: []}
+        if (
+            LOST_INDENTATION not in draft.unreadable_sections
+        ):  # `read` has already recorded lost indentation
+            damage = draft.unreadable_sections if item else {GARBLED: []}
             for problem, labels in damage.items():
                 self._record_damage(problem, draft, source, labels)
         if item is not None:
-            item = inference.with_manifest_fields(item, draft.unknown, self._builder)
-            item = inference.with_manifest_claim_request(item, draft.unknown, self._builder)
+            item = inference.with_manifest_fields(item, draft.unknown_fields, self._builder)
+            item = inference.with_manifest_claim_request(item, draft.unknown_fields, self._builder)
             self._builder.add_partial(item, source)
-            self._unknown_fields[type(item), key_of(item)] = frozenset(draft.unknown)
+            self._unknown_fields[type(item), key_of(item)] = frozenset(draft.unknown_fields)
 
     def _add_node_pods(self, drafts: Mapping[Key, Draft], sources: Mapping[Key, Source]) -> None:
         """Add the pods that `kubectl describe node` lists under "Non-terminated Pods"."""

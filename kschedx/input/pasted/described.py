@@ -5,7 +5,7 @@ difference matters: "Tolerations: <none>" proves that a pod has none, but a past
 that line proves nothing. So this module also finds the cuts, where lines may have been left out.
 
 A section is a line "Label: value" with the lines below it. A layout lists the sections that kubectl
-prints for a kind, as `rows` in their order. A row has `always` set if kubectl never omits it. Its
+prints for a kind, as `section_fields` in their order. A row has `is_always_printed` set if kubectl never omits it. Its
 `path` names its field, after a "+" if the row's reader returns whole fields of the object.
 """
 
@@ -88,9 +88,9 @@ class Draft(Record):
     """The kind, such as "Pod". It is empty for a custom resource, whose kind is in `value`."""
     value: JsonFields
     """The fields, as in JSON. A number in place of a timestamp is an age in seconds."""
-    unknown: set[str] = field(default_factory=set)
+    unknown_fields: set[str] = field(default_factory=set)
     """The paths of the fields that the text does not show for certain, such as "spec.affinity"."""
-    damage: dict[str, list[str]] = field(default_factory=dict)
+    unreadable_sections: dict[str, list[str]] = field(default_factory=dict)
     """The labels of the sections that could not be read, by problem, such as `CUT_OFF`."""
 
     @property
@@ -120,7 +120,7 @@ class Draft(Record):
         return self.get(unknown.PHASE) or ""
 
     @property
-    def claims(self) -> list[str]:
+    def claim_names(self) -> list[str]:
         """The names of the claims that a pod mounts."""
         sources = (
             volume.get("persistentVolumeClaim") for volume in self.get(unknown.VOLUMES) or ()
@@ -137,15 +137,17 @@ class Draft(Record):
         If it is not certain that both are the same object, the copied fields stay unknown.
         """
         # The empty path is that of a section without a field of its own.
-        paths = [*sorted(self.unknown - {""}), "metadata.creationTimestamp"]
-        if unknown.PHASE in self.unknown:  # kubectl shows "Terminating" in place of the phase
+        paths = [*sorted(self.unknown_fields - {""}), "metadata.creationTimestamp"]
+        if (
+            unknown.PHASE in self.unknown_fields
+        ):  # kubectl shows "Terminating" in place of the phase
             paths.append("metadata.deletionTimestamp")
         for path in paths:
-            other_knows_better = is_certain and path in self.unknown - other.unknown
+            other_knows_better = is_certain and path in self.unknown_fields - other.unknown_fields
             if other_knows_better or self.get(path) is None:
                 set_field(self.value, path, other.get(path))
         if is_certain:
-            self.unknown.intersection_update(other.unknown)
+            self.unknown_fields.intersection_update(other.unknown_fields)
 
 
 FROM_RECENT_KUBECTL: Final = "recent"
@@ -153,7 +155,7 @@ FROM_RECENT_KUBECTL: Final = "recent"
 NO_EVENTS: Final = "no events"
 """A key in `Draft.value`, true if the description ends with "Events: <none>"."""
 
-# The keys of `Draft.damage`. In a warning to the user, each follows the name of the object.
+# The keys of `Draft.unreadable_sections`. In a warning to the user, each follows the name of the object.
 CUT_OFF: Final = "is cut"
 LOST_INDENTATION: Final = "has lost its indentation and is ambiguous"
 GARBLED: Final = "has an unknown form"
@@ -181,11 +183,11 @@ def read_described(lines: Sequence[str], *, hint: str, has_end: bool) -> Draft |
         sections = [
             section for section in head if section.value and section.label not in _MULTILINE_LABELS
         ]
-        draft.damage[LOST_INDENTATION] = []
+        draft.unreadable_sections[LOST_INDENTATION] = []
     if any(section.label in GROUP_LABELS for section in sections):
-        draft.unknown.add(unknown.GROUP)
+        draft.unknown_fields.add(unknown.GROUP)
     if layout is POD_LAYOUT and not has_end:
-        draft.unknown.add(unknown.EVENTS)
+        draft.unknown_fields.add(unknown.EVENTS)
     unmarked_cuts = _find_unmarked_cuts(layout, sections, has_end=has_end)
     _fill_draft(draft, layout, sections, unmarked_cuts | cut_after, prefix="")
     return draft
@@ -228,7 +230,9 @@ def _choose_layout(sections: Sequence[Section], hint: str) -> Layout | None:
 
 def _has_lost_indentation(section: Section) -> bool:
     """Return whether a section such as "Containers" lacks the indented lines that it always has."""
-    is_indented = section.below and not section.below[0].startswith(CONTINUATION_INDENT)
+    is_indented = section.indented_lines and not section.indented_lines[0].startswith(
+        CONTINUATION_INDENT
+    )
     return section.label in PARENT_LABELS and not (section.value or is_indented)
 
 
@@ -246,9 +250,9 @@ def _find_sections_and_cuts(lines: Sequence[str]) -> tuple[list[Section], dict[s
     cut = (
         section
         for section in sections
-        if _CUT_MARK in section.below or UNMARKED_CUT in section.below
+        if _CUT_MARK in section.indented_lines or UNMARKED_CUT in section.indented_lines
     )
-    return sections, {section.label: _CUT_MARK in section.below for section in cut}
+    return sections, {section.label: _CUT_MARK in section.indented_lines for section in cut}
 
 
 def _find_unmarked_cuts(
@@ -259,15 +263,17 @@ def _find_unmarked_cuts(
     That is so if the next section is out of order, or if one that kubectl always prints is
     skipped. Each label maps to False, which means that no mark such as "..." shows the cut.
     """
-    position_of = {row.label: position for position, row in enumerate(layout.rows)}
+    position_of = {row.label: position for position, row in enumerate(layout.section_fields)}
     labels = [section.label for section in sections]
     cut_after = {} if has_end else {labels[-1]: False}
     expected = 0
     for label, next_label in pairwise((*labels, None)):  # None stands for the end of the text
-        position = len(layout.rows) if next_label is None else position_of.get(next_label)
+        position = len(layout.section_fields) if next_label is None else position_of.get(next_label)
         if position is not None:
-            skipped = (row for row in layout.rows[expected:position] if row.label != next_label)
-            if position < expected or any(row.always for row in skipped):
+            skipped = (
+                row for row in layout.section_fields[expected:position] if row.label != next_label
+            )
+            if position < expected or any(row.is_always_printed for row in skipped):
                 cut_after[label or ""] = False
             expected = position + 1
     return cut_after
@@ -282,24 +288,24 @@ def _fill_draft(
     is empty, or the path of a pod template such as "spec.template.".
     """
     by_label = {section.label: section for section in reversed(sections)}  # the first wins
-    draft.unknown.update(prefix + path for path in layout.hidden)
+    draft.unknown_fields.update(prefix + path for path in layout.hidden)
     # Older versions of kubectl do not print this section of a template, or of a pod.
     label_of_recent_kubectl = "Node-Selectors" if prefix else "Service Account"
     if label_of_recent_kubectl in by_label:
         draft.value[FROM_RECENT_KUBECTL] = True
     lost_rows = _rows_lost_in_cuts(layout, sections, cut_after)
-    for row in layout.rows:
+    for row in layout.section_fields:
         section = by_label.get(row.label)
         path = prefix + row.path.lstrip("+")
         if section is None:
-            if row.always or row in lost_rows:
-                draft.unknown.add(path)
-            if row.always and lost_rows.get(row):  # only a marked cut gets a warning
-                draft.damage.setdefault(CUT_OFF, []).append(row.label)
+            if row.is_always_printed or row in lost_rows:
+                draft.unknown_fields.add(path)
+            if row.is_always_printed and lost_rows.get(row):  # only a marked cut gets a warning
+                draft.unreadable_sections.setdefault(CUT_OFF, []).append(row.label)
         elif row.label == "Pod Template":
-            template_sections, template_cuts = _find_sections_and_cuts(section.below)
+            template_sections, template_cuts = _find_sections_and_cuts(section.indented_lines)
             if row.label in cut_after:
-                draft.unknown.add(path)
+                draft.unknown_fields.add(path)
                 if template_sections:
                     template_cuts.setdefault(template_sections[-1].label, False)
             _fill_draft(draft, TEMPLATE_LAYOUT, template_sections, template_cuts, f"{path}.")
@@ -317,15 +323,17 @@ def _rows_lost_in_cuts(
     if not cut_after:
         return {}
     lost: dict[SectionField, bool] = {}
-    position_of = {row.label: position for position, row in enumerate(layout.rows)}
+    position_of = {row.label: position for position, row in enumerate(layout.section_fields)}
     labels = [section.label for section in sections]
     expected = 0
     cuts_are_marked: list[bool] = []  # one entry per cut since the last section of the layout
     for label in (*labels, None):  # None stands for the end of the text
-        position = len(layout.rows) if label is None else position_of.get(label)
+        position = len(layout.section_fields) if label is None else position_of.get(label)
         if position is not None:
             if cuts_are_marked:
-                lost |= dict.fromkeys(layout.rows[expected:position], any(cuts_are_marked))
+                lost |= dict.fromkeys(
+                    layout.section_fields[expected:position], any(cuts_are_marked)
+                )
             expected = position + 1
             cuts_are_marked = []
         if label is not None and label in cut_after:
@@ -344,13 +352,15 @@ def _read_row(
     problem = ""
     stays_unknown = False
     if is_marked is not None:
-        below = list(takewhile(lambda text: text not in (_CUT_MARK, UNMARKED_CUT), section.below))
+        below = list(
+            takewhile(lambda text: text not in (_CUT_MARK, UNMARKED_CUT), section.indented_lines)
+        )
         is_list = row.label in (*_MULTILINE_LABELS, *PARENT_LABELS, *_LIST_LABELS) or bool(below)
         stays_unknown = (
             is_list and section.value != "<none>" and row.label not in _LISTS_UNAFFECTED_BY_CUTS
         )
         problem = CUT_OFF if stays_unknown and is_marked else ""
-        section = section._replace(below=below)
+        section = section._replace(indented_lines=below)
     try:
         row.fill(draft.value, section, prefix)
     except (ValueError, LookupError):
@@ -360,6 +370,6 @@ def _read_row(
         elif is_marked:
             problem = CUT_OFF
     if stays_unknown:
-        draft.unknown.add(prefix + row.path.lstrip("+"))
+        draft.unknown_fields.add(prefix + row.path.lstrip("+"))
     if problem:
-        draft.damage.setdefault(problem, []).append(row.label)
+        draft.unreadable_sections.setdefault(problem, []).append(row.label)

@@ -107,7 +107,7 @@ def _drop_guessed_pending_phases(pods: Sequence[Draft]) -> None:
     if len(pending_pods) <= 1:
         return
     for pod in pending_pods:
-        if unknown.PHASE in pod.unknown:
+        if unknown.PHASE in pod.unknown_fields:
             pod.value["status"]["phase"] = "Unknown"
             pod.spec["nodeName"] = pod.spec.get("nodeName") or unknown.SOME_NODE
 
@@ -121,7 +121,7 @@ def _complete_draft(draft: Draft, events: Sequence[EventRow], drafts: Drafts) ->
         draft.metadata["creationTimestamp"] = max([age, *(row.first_age or 0 for row in events)])
     if draft.kind == "Pod":
         _complete_pod(draft, events)
-    elif draft.kind == "DaemonSet" and unknown.REPLICAS in draft.unknown:
+    elif draft.kind == "DaemonSet" and unknown.REPLICAS in draft.unknown_fields:
         status["desiredNumberScheduled"] = 1  # its events show that it has tried to create a pod
     elif draft.kind == "Job" and any(row.reason in _JOB_FAILURE_REASONS for row in events):
         status["conditions"] = [{"type": "Failed", "status": "True"}]
@@ -142,23 +142,29 @@ def _complete_pod(draft: Draft, events: Sequence[EventRow]) -> None:
     spec = draft.spec
     status = draft.value["status"]
     metadata = draft.metadata
-    if unknown.NODE_NAME in draft.unknown and (node := node_of(events)):
+    if unknown.NODE_NAME in draft.unknown_fields and (node := node_of(events)):
         # The placeholder SOME_NODE must not replace a name that the draft already has.
         spec["nodeName"] = node if node != unknown.SOME_NODE else spec.get("nodeName", node)
     has_states = status.get("containerStatuses") or status.get("initContainerStatuses")
-    if unknown.STATUSES in draft.unknown and not has_states and (reason := waiting_reason(events)):
+    if (
+        unknown.STATUSES in draft.unknown_fields
+        and not has_states
+        and (reason := waiting_reason(events))
+    ):
         state = {"waiting": {"reason": reason}}
         status["containerStatuses"] = [{"name": unknown.NO_NAME, "state": state}]
     _complete_phase(draft, events)
     must_have_node = status["phase"] != "Pending" or status.get("containerStatuses")
-    if must_have_node and unknown.NODE_NAME in draft.unknown and not spec.get("nodeName"):
+    if must_have_node and unknown.NODE_NAME in draft.unknown_fields and not spec.get("nodeName"):
         spec["nodeName"] = unknown.SOME_NODE
     # kubectl prints conditions without their reasons and messages. So they are known only if an
     # uncut description shows that the pod has neither conditions nor events.
-    is_uncut = draft.unknown.isdisjoint((unknown.CONDITIONS, unknown.VOLUMES, unknown.NODE_NAME))
+    is_uncut = draft.unknown_fields.isdisjoint(
+        (unknown.CONDITIONS, unknown.VOLUMES, unknown.NODE_NAME)
+    )
     if events or "conditions" in status or not (is_uncut and draft.value.get(NO_EVENTS)):
-        draft.unknown.add(unknown.CONDITIONS)
-    if unknown.CONTAINERS in draft.unknown:
+        draft.unknown_fields.add(unknown.CONDITIONS)
+    if unknown.CONTAINERS in draft.unknown_fields:
         _drop_limits_without_requests(spec.get("containers", ()))
     if metadata.get("creationTimestamp") is None:
         # The pod is at least as old as its start, and as its first event.
@@ -197,8 +203,8 @@ def _complete_phase(draft: Draft, events: Sequence[EventRow]) -> None:
     # A line such as "Status: Bound" is that of another object.
     if status.get("phase", "Pending") not in _PHASES:
         del status["phase"]
-        draft.unknown.add(unknown.PHASE)
-    if "phase" in status and unknown.PHASE not in draft.unknown:
+        draft.unknown_fields.add(unknown.PHASE)
+    if "phase" in status and unknown.PHASE not in draft.unknown_fields:
         return
     containers = status.get("containerStatuses", ())
     states = [container["state"] for container in containers]
@@ -211,11 +217,11 @@ def _complete_phase(draft: Draft, events: Sequence[EventRow]) -> None:
     )
     is_guess = "phase" not in status
     status.setdefault("phase", "Running" if has_started else "Pending")
-    surely_has_no_node = not has_node and unknown.NODE_NAME not in draft.unknown
+    surely_has_no_node = not has_node and unknown.NODE_NAME not in draft.unknown_fields
     if status["phase"] != "Pending":
         return
     if surely_has_no_node or shows_pending(events, has_node=has_node):
-        draft.unknown.discard(unknown.PHASE)
+        draft.unknown_fields.discard(unknown.PHASE)
         return
     # A nameless piece with a node and old events is what grep leaves of any pod that runs.
     has_only_old_events = events and all(row.reason in REASONS_WITHOUT_NODE for row in events)
@@ -231,7 +237,7 @@ def _complete_claim(draft: Draft, drafts: Drafts) -> None:
     status.setdefault("phase", "Bound" if spec.get("volumeName") else "Pending")
     if status["phase"] == "Bound":
         spec["resources"] = {"requests": status.get("capacity", {})}
-        draft.unknown.discard(unknown.CLAIM_REQUEST)
+        draft.unknown_fields.discard(unknown.CLAIM_REQUEST)
     volume = drafts.get(Key("PersistentVolume", "", spec.get("volumeName", "")))
     if volume and not spec.get("accessModes"):  # describe prints those of the claim's status
         spec["accessModes"] = volume.spec.get("accessModes", [])
@@ -254,7 +260,7 @@ def _allow_for_old_kubectl(pods: Iterable[Draft]) -> None:
     tolerations, which then all seem to be "Equal".
     """
     for pod in pods:
-        pod.unknown.add(unknown.SPREAD)
+        pod.unknown_fields.add(unknown.SPREAD)
         without_value = [
             toleration
             for toleration in pod.spec.get("tolerations", ())
@@ -292,7 +298,7 @@ def _complete_templates(pods: Iterable[Draft], drafts: Drafts) -> None:
     for key, spec in pod_spec_by_workload.items():
         prefix = ("spec.jobTemplate." if key.kind == "CronJob" else "") + "spec.template.spec."
         for name, value in spec.items():
-            if prefix + name in drafts[key].unknown and name != "containers":
+            if prefix + name in drafts[key].unknown_fields and name != "containers":
                 set_field(drafts[key].value, prefix + name, value)
 
 
@@ -358,7 +364,9 @@ def _link_claims(pods: Sequence[Draft], claims: Sequence[Draft], events: Events)
     given to the only pod whose events say that it waits for a claim.
     """
     unbound_claims = [claim for claim in claims if claim.phase == "Pending"]
-    pods_without_claims = [pod for pod in pods if unknown.VOLUMES in pod.unknown and not pod.claims]
+    pods_without_claims = [
+        pod for pod in pods if unknown.VOLUMES in pod.unknown_fields and not pod.claim_names
+    ]
     waiting_keys = []
     for pod in pods_without_claims:
         messages = " ".join(row.message for row in events.get(pod.key, ()))

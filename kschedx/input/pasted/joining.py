@@ -122,7 +122,9 @@ class Joiner:
         ]
         # In a text that has lost its indentation, only the pods are read.
         flat_files = {
-            source.file for draft, _, source in entries if LOST_INDENTATION in draft.damage
+            source.file
+            for draft, _, source in entries
+            if LOST_INDENTATION in draft.unreadable_sections
         }
         owners = {(key.kind, key.name) for draft, _, _ in entries for key in draft.owners}
 
@@ -164,7 +166,9 @@ class Joiner:
         if key.name not in (UNNAMED, NO_NAME) or key in self.drafts:
             return True
         if key.kind == "Pod":
-            may_have_node = unknown.NODE_NAME in draft.unknown or draft.get(unknown.NODE_NAME)
+            may_have_node = unknown.NODE_NAME in draft.unknown_fields or draft.get(
+                unknown.NODE_NAME
+            )
             is_pending = draft.phase == "Pending" or not (draft.phase or may_have_node)
             return bool(scrap.events) or is_pending
         has_warning = any(row.type == "Warning" for row in scrap.events)
@@ -270,7 +274,9 @@ class Joiner:
             (*(draft.key for draft in pending), *self._pending_without_draft(kind))
         )
         described = [key for key in keys if key in self._described]
-        cut_before_events = [draft.key for draft in drafts if unknown.EVENTS in draft.unknown]
+        cut_before_events = [
+            draft.key for draft in drafts if unknown.EVENTS in draft.unknown_fields
+        ]
         # Prefer described objects, then any Pending ones, then pods whose events were cut off.
         return described or list(keys) or cut_before_events
 
@@ -285,7 +291,7 @@ class Joiner:
             yield from (Key(kind, pod.namespace, pod.name) for pod in pods if pod.pending)
             return
         for pod in (draft for draft in self.drafts.values() if draft.kind == "Pod"):
-            keys = (Key(kind, pod.key.namespace, name) for name in pod.claims)
+            keys = (Key(kind, pod.key.namespace, name) for name in pod.claim_names)
             yield from (key for key in keys if key not in self.drafts and pod.phase != "Running")
 
     def _add_events(self, scrap: Scrap, source: Source) -> None:
@@ -394,4 +400,4 @@ def _namespace_in_message(row: EventRow) -> str:
 def _fits_placement(pod: Draft, *, is_on_node: bool) -> bool:
     """Return whether a pod's draft is consistent with events that show it on a node, or on none."""
     node = pod.spec.get("nodeName")
-    return bool(node) == is_on_node or (not node and unknown.NODE_NAME in pod.unknown)
+    return bool(node) == is_on_node or (not node and unknown.NODE_NAME in pod.unknown_fields)

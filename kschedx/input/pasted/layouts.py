@@ -45,7 +45,7 @@ class Layout(NamedTuple):
     """The kind, such as "Pod". It is empty for custom resources and for a pod template."""
     distinctive_labels: tuple[str, ...]
     """Labels that identify the kind: any one of them rules out the later kinds in `LAYOUTS`."""
-    rows: Sequence[SectionField]
+    section_fields: Sequence[SectionField]
     """The sections that kschedx reads, in the order in which kubectl prints them."""
     hidden: tuple[str, ...] = ()
     """The paths of the fields that kschedx needs, but kubectl prints never or only in part."""
@@ -59,7 +59,7 @@ def _read_short_annotations(section: Section) -> dict[str, str]:
     annotations = {}
     long_value_depth = 0  # the indentation of the long value being skipped; 0 outside of one
     previous_line = section.value
-    for current_line in (section.value, *section.below):
+    for current_line in (section.value, *section.indented_lines):
         depth = indentation(current_line)
         if previous_line.endswith(":") and not long_value_depth:
             long_value_depth = depth
@@ -96,7 +96,7 @@ def _read_node_pods(section: Section) -> JsonFields:
 def _read_allocated_resources(section: Section) -> JsonFields:
     """Read lines such as "cpu  950m (47%)" into {resource: (sum of requests, percentage)}."""
     allocated: JsonFields = {}
-    for row in section.below:
+    for row in section.indented_lines:
         if match := re.match(r" *([a-z]\S*) +(\S+)(?: \((\d{1,4})%\))?", row):
             resource, amount, percentage = match.groups()
             allocated[resource] = (sections.quantity(amount), int(percentage or 0))
@@ -111,7 +111,7 @@ def _node_terms_reader(field: str) -> sections.Reader:
     read_requirements = sections.lines(r"{key} {operator:operator}(?: \[{values:list}\])?")
 
     def read(section: Section) -> list[JsonFields] | None:
-        terms = list(map(read_requirements, sections.split_sections(section.below)))
+        terms = list(map(read_requirements, sections.split_sections(section.indented_lines)))
         if not all(terms):  # an empty term selects by the node's name, which is not printed
             raise ValueError("empty term")
         return [{field: requirements} for requirements in terms] or None
@@ -129,7 +129,7 @@ def _read_node_topology(section: Section) -> JsonFields:
 
     For this kind, kubectl changes the case of a label's key unless the key has a domain.
     """
-    (match_labels,) = sections.split_sections(section.below)
+    (match_labels,) = sections.split_sections(section.indented_lines)
     matches = (sections.require_match(r"(\S+/\S+): +(\S+)", item) for item in match_labels.items)
     return {"matchLabels": {match[1]: match[2] for match in matches}}
 
@@ -165,7 +165,7 @@ def _read_limits_table(section: Section) -> list[JsonFields]:
 
 def _replicas_section(pattern: str) -> SectionField:
     """Return the section "Replicas" of a workload, whose line fits this `sections.template`."""
-    return SectionField("Replicas", f"+{unknown.REPLICAS}", line(pattern), always=True)
+    return SectionField("Replicas", f"+{unknown.REPLICAS}", line(pattern), is_always_printed=True)
 
 
 _NODE_CONDITION: Final = sections.template(
@@ -176,25 +176,29 @@ _NODE_CONDITION: Final = sections.template(
 # Sections that several kinds share.
 _NAMESPACE: Final = SectionField("Namespace", "metadata.namespace")
 _CREATED: Final = SectionField("CreationTimestamp", "metadata.creationTimestamp", sections.time)
-_LABELS: Final = SectionField("Labels", unknown.LABELS, sections.labels, always=True)
+_LABELS: Final = SectionField("Labels", unknown.LABELS, sections.labels, is_always_printed=True)
 _ANNOTATIONS: Final = SectionField("Annotations", "metadata.annotations", _read_short_annotations)
 _LABELS_AND_ANNOTATIONS: Final = (_LABELS, _ANNOTATIONS)
 _ACCESS_MODES: Final = SectionField("Access Modes", "spec.accessModes", sections.modes)
 _ACCESS_AND_VOLUME_MODE: Final = (_ACCESS_MODES, SectionField("VolumeMode", "spec.volumeMode"))
 _FINALIZERS: Final = SectionField("Finalizers", "metadata.finalizers", sections.listed)
 _CONTROLLED_BY: Final = SectionField("Controlled By", unknown.OWNERS, pods.owners)
-_PHASE: Final = SectionField("Status", f"+{unknown.PHASE}", pods.phase, always=True)
+_PHASE: Final = SectionField("Status", f"+{unknown.PHASE}", pods.phase, is_always_printed=True)
 _SELECTOR: Final = SectionField("Selector", "spec.selector", sections.selector)
 _CONDITIONS: Final = SectionField("Conditions", "status.conditions", pods.conditions)
-_POD_TEMPLATE: Final = SectionField("Pod Template", "spec.template", lambda _: None, always=True)
+_POD_TEMPLATE: Final = SectionField(
+    "Pod Template", "spec.template", lambda _: None, is_always_printed=True
+)
 """The section of a pod template. It needs no reader, because its lines have their own layout."""
 _WORKLOAD_HEAD: Final = (_NAMESPACE, _CREATED, _SELECTOR, _LABELS, _ANNOTATIONS, _CONTROLLED_BY)
 _INIT_CONTAINERS: Final = SectionField("Init Containers", unknown.INIT_CONTAINERS, pods.containers)
-_CONTAINERS: Final = SectionField("Containers", unknown.CONTAINERS, pods.containers, always=True)
+_CONTAINERS: Final = SectionField(
+    "Containers", unknown.CONTAINERS, pods.containers, is_always_printed=True
+)
 _REST_OF_POD_SPEC: Final = (
-    SectionField("Volumes", unknown.VOLUMES, pods.volumes, always=True),
-    SectionField("Node-Selectors", unknown.NODE_SELECTOR, sections.labels, always=True),
-    SectionField("Tolerations", unknown.TOLERATIONS, pods.tolerations, always=True),
+    SectionField("Volumes", unknown.VOLUMES, pods.volumes, is_always_printed=True),
+    SectionField("Node-Selectors", unknown.NODE_SELECTOR, sections.labels, is_always_printed=True),
+    SectionField("Tolerations", unknown.TOLERATIONS, pods.tolerations, is_always_printed=True),
     SectionField("Topology Spread Constraints", unknown.SPREAD, pods.spread_constraints),
 )
 _PRIORITY_CLASS_NAME: Final = SectionField("Priority Class Name", "spec.priorityClassName")
@@ -252,7 +256,7 @@ _STORAGE_CAPACITY: Final = (
     SectionField("Capacity", "capacity", sections.amount),
     SectionField("Maximum Volume Size", "maximumVolumeSize", sections.amount),
     SectionField("Node Topology", "nodeTopology", _read_node_topology),
-    SectionField("Storage Class Name", "storageClassName", always=True),
+    SectionField("Storage Class Name", "storageClassName", is_always_printed=True),
 )
 GENERIC_LAYOUTS: Final = {
     "CSIDriver": Layout(
@@ -269,18 +273,21 @@ _NODE: Final = (
     *_LABELS_AND_ANNOTATIONS,
     _CREATED,
     SectionField(
-        "Taints", unknown.TAINTS, sections.lines("{key}(?:=(?:{value})?)?:{effect}"), always=True
+        "Taints",
+        unknown.TAINTS,
+        sections.lines("{key}(?:=(?:{value})?)?:{effect}"),
+        is_always_printed=True,
     ),
     SectionField("Unschedulable", "spec.unschedulable", flag),
     SectionField("Lease", "", fields(SectionField("RenewTime", "renewed", sections.time))),
     SectionField("Conditions", "status.conditions", _read_node_conditions),
     SectionField("Capacity", "status.capacity", sections.quantities),
-    SectionField("Allocatable", unknown.ALLOCATABLE, sections.quantities, always=True),
+    SectionField("Allocatable", unknown.ALLOCATABLE, sections.quantities, is_always_printed=True),
     SectionField(
         "System Info", "status.nodeInfo", fields(SectionField("Kubelet Version", "kubeletVersion"))
     ),
     SectionField("ProviderID", "spec.providerID"),
-    SectionField("Non-terminated Pods", unknown.NODE_PODS, _read_node_pods, always=True),
+    SectionField("Non-terminated Pods", unknown.NODE_PODS, _read_node_pods, is_always_printed=True),
     SectionField("Allocated resources", ALLOCATED, _read_allocated_resources),
 )
 _SURGE: Final = line("{maxUnavailable:share} max unavailable, {maxSurge:share} max surge")
@@ -290,7 +297,7 @@ _DEPLOYMENT: Final = (
         r"{spec.replicas:number} desired \| {status.updatedReplicas:number} updated \| "
         r"{status.replicas:number} total \| {status.availableReplicas:number} available.*"
     ),
-    SectionField("StrategyType", "spec.strategy.type", always=True),
+    SectionField("StrategyType", "spec.strategy.type", is_always_printed=True),
     SectionField("MinReadySeconds", "spec.minReadySeconds", number),
     SectionField("RollingUpdateStrategy", "spec.strategy.rollingUpdate", _SURGE),
     _POD_TEMPLATE,
@@ -304,11 +311,13 @@ _CLAIM_TEMPLATES: Final = sections.series(
 )
 _STATEFUL_SET: Final = (
     *_WORKLOAD_HEAD,
-    SectionField("Pod Management Policy", "spec.podManagementPolicy", always=True),
+    SectionField("Pod Management Policy", "spec.podManagementPolicy", is_always_printed=True),
     _replicas_section(r"{spec.replicas:number} desired \| {status.replicas:number} total"),
     SectionField("Update Strategy", "spec.updateStrategy", _read_update_strategy),
     _POD_TEMPLATE,
-    SectionField("Volume Claims", "spec.volumeClaimTemplates", _CLAIM_TEMPLATES, always=True),
+    SectionField(
+        "Volume Claims", "spec.volumeClaimTemplates", _CLAIM_TEMPLATES, is_always_printed=True
+    ),
 )
 _DAEMON_SET: Final = (
     *_WORKLOAD_HEAD,
@@ -333,7 +342,7 @@ _JOB: Final = (
     *_WORKLOAD_HEAD,
     SectionField("Parallelism", "spec.parallelism", number),
     SectionField("Completions", "spec.completions", number),
-    SectionField("Suspend", "spec.suspend", flag, always=True),
+    SectionField("Suspend", "spec.suspend", flag, is_always_printed=True),
     SectionField("Start Time", "metadata.creationTimestamp", sections.time),
     SectionField(
         "Completed At", "status.conditions", lambda _: [{"type": "Complete", "status": "True"}]
@@ -365,15 +374,15 @@ _VOLUME: Final = (
         "Node Affinity",
         unknown.VOLUME_NODES,
         lambda section: _AFFINITY(section) or None,
-        always=True,
+        is_always_printed=True,
     ),
     SectionField("Source", "spec", pods.volume_source),
 )
 _CLAIM: Final = (
     _NAMESPACE,
-    SectionField("StorageClass", unknown.CLAIM_CLASS, always=True),
+    SectionField("StorageClass", unknown.CLAIM_CLASS, is_always_printed=True),
     _PHASE,
-    SectionField("Volume", "spec.volumeName", always=True),
+    SectionField("Volume", "spec.volumeName", is_always_printed=True),
     *_LABELS_AND_ANNOTATIONS,
     _FINALIZERS,
     SectionField("Capacity", "status.capacity.storage", sections.amount),
@@ -387,35 +396,35 @@ _CLAIM: Final = (
 )
 _STORAGE_CLASS: Final = (
     SectionField("Annotations", "metadata.annotations", _read_default_class_annotations),
-    SectionField("Provisioner", "provisioner", always=True),
+    SectionField("Provisioner", "provisioner", is_always_printed=True),
     SectionField("ReclaimPolicy", "reclaimPolicy"),
-    SectionField("VolumeBindingMode", "volumeBindingMode", always=True),
+    SectionField("VolumeBindingMode", "volumeBindingMode", is_always_printed=True),
     SectionField(
         "AllowedTopologies", "allowedTopologies", _node_terms_reader("matchLabelExpressions")
     ),
 )
 _PRIORITY_CLASS: Final = (
-    SectionField("Value", "value", number, always=True),
+    SectionField("Value", "value", number, is_always_printed=True),
     SectionField("GlobalDefault", "globalDefault", flag),
     SectionField("PreemptionPolicy", "preemptionPolicy"),
 )
 _BUDGET_STATUS: Final = fields(
-    SectionField("Allowed disruptions", "disruptionsAllowed", number, always=True),
-    SectionField("Current", "currentHealthy", number, always=True),
-    SectionField("Desired", "desiredHealthy", number, always=True),
-    SectionField("Total", "expectedPods", number, always=True),
+    SectionField("Allowed disruptions", "disruptionsAllowed", number, is_always_printed=True),
+    SectionField("Current", "currentHealthy", number, is_always_printed=True),
+    SectionField("Desired", "desiredHealthy", number, is_always_printed=True),
+    SectionField("Total", "expectedPods", number, is_always_printed=True),
 )
 _BUDGET: Final = (
     _NAMESPACE,
     SectionField("Min available", "spec", line("{minAvailable:share}")),
     SectionField("Max unavailable", "spec", line("{maxUnavailable:share}")),
     _SELECTOR,
-    SectionField("Status", "status", _BUDGET_STATUS, always=True),
+    SectionField("Status", "status", _BUDGET_STATUS, is_always_printed=True),
 )
 _QUOTA: Final = (
     _NAMESPACE,
     SectionField("Scopes", "spec.scopes", sections.listed),
-    SectionField("Resource", "+spec.hard", _read_quota_table, always=True),
+    SectionField("Resource", "+spec.hard", _read_quota_table, is_always_printed=True),
 )
 _DRIVER: Final = fields(
     SectionField("Allocatables", "allocatable", fields(SectionField("Count", "count", number))),
@@ -434,7 +443,7 @@ _POD: Final = (
     _PRIORITY_CLASS_NAME,
     _PRIORITY_CLASS_NAME._replace(label="PriorityClassName"),
     SectionField("Runtime Class Name", "spec.runtimeClassName"),
-    SectionField("Node", unknown.NODE_NAME, pods.node_name, always=True),
+    SectionField("Node", unknown.NODE_NAME, pods.node_name, is_always_printed=True),
     SectionField("Start Time", "status.startTime", sections.time),
     *_LABELS_AND_ANNOTATIONS,
     _PHASE,
@@ -450,7 +459,7 @@ _POD: Final = (
     _INIT_CONTAINERS,
     SectionField("Init Containers", "status.initContainerStatuses", pods.container_statuses),
     _CONTAINERS,
-    SectionField("Containers", unknown.STATUSES, pods.container_statuses, always=True),
+    SectionField("Containers", unknown.STATUSES, pods.container_statuses, is_always_printed=True),
     SectionField("Conditions", "status.conditions", pods.pod_conditions),
     *_REST_OF_POD_SPEC,
 )
@@ -500,7 +509,10 @@ LAYOUTS: Final = (
     Layout(
         "LimitRange",
         ("Type",),
-        (_NAMESPACE, SectionField("Type", "spec.limits", _read_limits_table, always=True)),
+        (
+            _NAMESPACE,
+            SectionField("Type", "spec.limits", _read_limits_table, is_always_printed=True),
+        ),
     ),
     Layout("CSINode", ("Spec",), _CSI_NODE),
     Layout("Namespace", ("Status",), (*_LABELS_AND_ANNOTATIONS, _PHASE)),

@@ -14,7 +14,7 @@ KNOWN_LABELS: Final = frozenset(
     {
         "Events",
         *(label for layout in LAYOUTS for label in layout.distinctive_labels),
-        *(row.label for layout in LAYOUTS for row in layout.rows),
+        *(row.label for layout in LAYOUTS for row in layout.section_fields),
     }
 )
 """The labels that kschedx knows from the output of `kubectl describe`."""

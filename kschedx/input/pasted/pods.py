@@ -64,7 +64,7 @@ resources: Final = fields(
     SectionField("Limits", "limits", sections.quantities),
 )
 _read_image_and_ports: Final = fields(
-    SectionField("Image", "image", lambda section: section.value, always=True),
+    SectionField("Image", "image", lambda section: section.value, is_always_printed=True),
     *(SectionField(label, "ports", text) for label in ("Port", "Ports")),
     *(SectionField(label, "hosts", text) for label in ("Host Port", "Host Ports")),
 )
@@ -111,7 +111,7 @@ def container_statuses(section: Section) -> list[JsonFields]:
     """Read the status of each container that has one."""
     statuses = (
         {"name": container.label, **_read_container_status(container)}
-        for container in sections.split_sections(section.below)
+        for container in sections.split_sections(section.indented_lines)
     )
     # Without the line on readiness, a container that has finished would seem to be unfinished.
     return [

@@ -49,14 +49,14 @@ class Section(NamedTuple):
 
     label: str
     value: str
-    below: list[str]
+    indented_lines: list[str]
 
     @property
     def items(self) -> list[str]:
         """The values of a list, which has one on each line."""
         return [
             stripped
-            for line in (self.value, *self.below)
+            for line in (self.value, *self.indented_lines)
             if (stripped := line.strip()) not in EMPTY_VALUES
         ]
 
@@ -64,7 +64,9 @@ class Section(NamedTuple):
     def rows(self) -> list[str]:
         """The rows of a table, without its heading and the dashes below that."""
         return [
-            stripped for line in self.below[1:] if not (stripped := line.strip()).startswith("--")
+            stripped
+            for line in self.indented_lines[1:]
+            if not (stripped := line.strip()).startswith("--")
         ]
 
 
@@ -274,9 +276,9 @@ def labels(section: Section) -> dict[str, str]:
 
 def quantities(section: Section) -> dict[str, str]:
     """Read lines such as "cpu: 500m"."""
-    if not section.below:
+    if not section.indented_lines:
         raise ValueError("no amounts")
-    return {entry.label: quantity(entry.value) for entry in split_sections(section.below)}
+    return {entry.label: quantity(entry.value) for entry in split_sections(section.indented_lines)}
 
 
 class SectionField(NamedTuple):
@@ -290,7 +292,7 @@ class SectionField(NamedTuple):
     "status": ...}. The path then only names the field that is unknown without the section.
     """
     read: Reader = word
-    always: bool = False
+    is_always_printed: bool = False
     """Whether kubectl always prints the section, so that the field is unknown without it."""
 
     def fill(self, target: JsonFields, section: Section, prefix: str = "") -> None:
@@ -307,9 +309,11 @@ def fields(*rows: SectionField) -> Callable[[Section], JsonFields]:
 
     def read(section: Section) -> JsonFields:
         values: JsonFields = {}
-        children = {child.label: child for child in reversed(split_sections(section.below))}
+        children = {
+            child.label: child for child in reversed(split_sections(section.indented_lines))
+        }
         for row in rows:
-            if row.always or row.label in children:
+            if row.is_always_printed or row.label in children:
                 row.fill(values, children[row.label])  # KeyError if a required one is missing
         return values
 
@@ -320,7 +324,7 @@ def named_items(read: Callable[[Section], JsonFields]) -> Reader:
     """Return a reader of a list whose items have their names as labels, as containers do."""
 
     def read_all(section: Section) -> list[JsonFields]:
-        children = split_sections(section.below)
+        children = split_sections(section.indented_lines)
         lacks_items = not children and section.value != "<none>"
         # An item's own line has only "NAME:". A line with a value means that this line is missing.
         if lacks_items or any(child.value for child in children):
@@ -340,7 +344,7 @@ def series(*rows: SectionField) -> Reader:
         items = []
         item: JsonFields = {}
         row_by_label = {row.label: row for row in rows}
-        for child in split_sections(section.below):
+        for child in split_sections(section.indented_lines):
             if row := row_by_label.get(child.label):
                 row.fill(item, child)
                 if row is rows[-1]:

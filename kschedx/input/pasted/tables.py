@@ -76,14 +76,14 @@ def _fill_pod(draft: Draft, state: str, more: list[str]) -> None:
     )
     set_field(value, unknown.PHASE, phase)
     if is_guess:
-        draft.unknown.add(unknown.PHASE)
+        draft.unknown_fields.add(unknown.PHASE)
     has_node = state not in ("Pending", "SchedulingGated")
     if _IP_AND_NODE.match(" ".join(more)):
         _ip, node, *rest = more
         set_field(value, unknown.NODE_NAME, "" if node in EMPTY_VALUES else node)
         if rest and re.fullmatch(r"[\w.-]+", rest[0]):
             set_field(value, unknown.NOMINATED, rest[0])
-        draft.unknown.remove(unknown.NODE_NAME)
+        draft.unknown_fields.remove(unknown.NODE_NAME)
     elif has_node:
         set_field(value, unknown.NODE_NAME, unknown.SOME_NODE)
     if state == "SchedulingGated":
@@ -123,7 +123,7 @@ def _fill_storage_class(draft: Draft, state: str, more: list[str]) -> None:
         annotations = {"storageclass.kubernetes.io/is-default-class": "true"}
         set_field(draft.value, "metadata.annotations", annotations)
     if "volumeBindingMode" not in draft.value:  # an old kubectl lacks the column
-        draft.unknown.add("volumeBindingMode")
+        draft.unknown_fields.add("volumeBindingMode")
 
 
 class Table(NamedTuple):
@@ -150,7 +150,7 @@ class Table(NamedTuple):
             more = draft.value.get("more", "").split()
             if heading.endswith("LABELS") and more:  # --show-labels
                 set_field(draft.value, unknown.LABELS, parse_labels(more[-1]))
-                draft.unknown.remove(unknown.LABELS)
+                draft.unknown_fields.remove(unknown.LABELS)
         except ValueError:
             return None
         if state == "Terminating":

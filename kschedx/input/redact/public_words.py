@@ -82,7 +82,7 @@ def _operator_role_labels() -> Iterator[tuple[str, str]]:
     defines one set of equal pods.
     """
     for kind, rules in POD_RULES.items():
-        for part in OWNER_KINDS[kind].parts:
+        for part in OWNER_KINDS[kind].part_paths:
             part_rules = rules.rules_by_part.get(part, rules)
             key = part_rules.part_label
             # A part with "[" is an item of a list, whose name the user chooses.
@@ -93,7 +93,7 @@ def _operator_role_labels() -> Iterator[tuple[str, str]]:
 
 LABELS: Final = frozenset(
     {
-        *(group.leader for group in RESTART_GROUPS if group.leader),
+        *(group.leader_label for group in RESTART_GROUPS if group.leader_label),
         *_operator_role_labels(),
         *(label.partition("=")[::2] for labels in COMPARED_PODS.values() for label in labels),
         *DATA_ON_NODE_LABELS,
@@ -207,7 +207,7 @@ KEYS: Final = frozenset(
         *GANG_KEYS,
         *QUEUE_KEYS,
         *(s.queue_label for s in SCHEDULERS.values() if isinstance(s, Independent)),
-        *(key for group in RESTART_GROUPS for key in group.labels),
+        *(key for group in RESTART_GROUPS for key in group.shared_label_keys),
         *MARK_LABELS,
         *KIND_LABELS,
         *SERVICE_LABELS,

@@ -351,14 +351,14 @@ class Redaction:
         self.snapshot = Snapshot(
             objects=objects,
             complete=plain.complete,
-            unread=plain.unread,
+            unreadable_kinds=plain.unreadable_kinds,
             lacks_pods=plain.lacks_pods,
-            not_asked=plain.not_asked | {kind.kind_name for kind in dropped},
+            unrequested_kinds=plain.unrequested_kinds | {kind.kind_name for kind in dropped},
             version=plain.version,
             taken_at=plain.taken_at,
             redacted=True,
             lacks_history=True,
-            lacks_switches=plain.lacks_switches,
+            lacks_injector_annotations=plain.lacks_injector_annotations,
         )
         """The redacted snapshot, with the objects in their original order."""
 

@@ -38,7 +38,9 @@ def list_repository_parts(
 
     `roots` has all builds that were found, and `clusters` has the builds that are checked.
     """
-    checked = {(part.rendered.root, part.name) for cluster in clusters for part in cluster.parts}
+    checked = {
+        (part.rendered_root.root, part.build_name) for cluster in clusters for part in cluster.parts
+    }
     statuses: list[_BuildStatus] = []
     for rendered in roots:
         statuses += _build_statuses(repository, rendered, checked)
@@ -47,7 +49,7 @@ def list_repository_parts(
     # The parts that were built directly, by their kustomization.yaml, Chart.yaml or other file.
     direct_parts: dict[str, RepositoryPart] = {}
     for status in statuses:
-        for path in status.build.used:
+        for path in status.build.deployed_paths:
             users_of_file.setdefault(path, []).append(status.part)
         if not status.is_declared and status.build.name.kind != FOLDER:
             direct_parts[status.build.source.file] = status.part
@@ -104,8 +106,8 @@ def _build_statuses(
             part = replace(part, state=PartState.EXCLUDED, reason="it is for another cluster")
         elif error is not None:
             part = replace(part, state=PartState.NOT_CHECKED, reason=str(error))
-        elif build.gaps:
-            part = replace(part, reason=f"only in part: {build.gaps[0].why}")
+        elif build.omitted_parts:
+            part = replace(part, reason=f"only in part: {build.omitted_parts[0].why}")
         yield _BuildStatus(build, part, is_declared=name in new.declarations)
 
 

@@ -64,8 +64,13 @@ _VARIABLE: Final = lazy_compile(r"\$(?:(\$)|\{(\w+)\}|(\w+))")
 """Matches $NAME, ${NAME}, and $$, which stands for a dollar sign."""
 _GLOB: Final = lazy_compile(r"[*?[]")
 _PER_OBJECT_SYNC_OPTIONS: Final = tuple(
-    option.word
-    for option in (*ARGO_CD.keep, ARGO_CD.prune_last, ARGO_CD.replace, ARGO_CD.server_side)
+    option.enabling_value
+    for option in (
+        *ARGO_CD.keep_options,
+        ARGO_CD.prune_last_option,
+        ARGO_CD.replace_option,
+        ARGO_CD.server_side_option,
+    )
     if option
 )
 """The sync options of an Application that an object can also state in its own annotation.
@@ -211,7 +216,7 @@ def repository_at(url: str, revision: str, folder: str, context: Context) -> Tre
     `folder` is a path that the repository should have. If git has no remote, that path decides
     whether the repository is the one being checked.
     """
-    return context.repository(
+    return context.repository_tree(
         url, revision, folder, is_pinned=bool(_PINNED_REVISION.fullmatch(revision))
     )
 
@@ -294,7 +299,7 @@ def _kustomize_build(
         annotations = _expand_values(source, annotations)
     edited["commonAnnotations"] = mapping_or_empty(edited.get("commonAnnotations")) | annotations
     collector = KustomizeCollector(
-        context.tools.downloads, context.tools.server, capability_options(options)
+        context.tools.downloads, context.tools.kube_version, capability_options(options)
     )
     return collector.build(source.tree, source.folder, edited, source.name, source.place)
 
@@ -337,7 +342,7 @@ def _helm_build(source: _ApplicationSource, context: Context) -> Build:
     else:
         chart = local_chart(source.tree, source.folder)
     value_files = _value_files(source, context)
-    # If both are set, `valuesObject` replaces `values`.
+    # If both are set, `valuesObject` replaces `values_files`.
     uses_values_text = options.get("values") and not options.get("valuesObject")
     inline_key = "values" if uses_values_text else "valuesObject"
     inline = options.get(inline_key) or {}
@@ -349,10 +354,10 @@ def _helm_build(source: _ApplicationSource, context: Context) -> Build:
         name=source.name,
         source=source.place,
         chart=chart,
-        release=text_at(options, "releaseName") or source.application.name.name,
+        release_name=text_at(options, "releaseName") or source.application.name.name,
         namespace=text_at(options, "namespace") or destination_namespace or context.tools.namespace,
-        server=context.tools.server,
-        values=[*value_files, File(inline_text)],
+        kube_version=context.tools.kube_version,
+        values_files=[*value_files, File(inline_text)],
         options=[*_set_options(source), *capability_options(options)],
         checks_schema=not options.get("skipSchemaValidation"),
         values_field=(*source.field, "helm", inline_key) if fixes_go_inline else (),
@@ -447,9 +452,9 @@ def _directory_build(source: _ApplicationSource) -> Build:
         if not file or not matches(relative, include, any_depth=True):
             continue
         if path.endswith(".jsonnet"):
-            gaps.append(BuildGap(file.origin, "Jsonnet is not rendered"))
+            gaps.append(BuildGap(file.repository_path, "Jsonnet is not rendered"))
         elif is_encrypted(file.content):
-            gaps.append(BuildGap(file.origin, ENCRYPTED))
+            gaps.append(BuildGap(file.repository_path, ENCRYPTED))
         elif path.endswith((".yaml", ".yml", ".json")) and _SKIP_MARKER not in file.content:
             files[path] = file
-    return PlainFiles(name=source.name, source=source.place, files=files, gaps=tuple(gaps))
+    return PlainFiles(name=source.name, source=source.place, files=files, omitted_parts=tuple(gaps))

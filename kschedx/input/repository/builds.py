@@ -81,7 +81,7 @@ class Item(Record, dict=True):
     """The name of the object's template, if Helm has rendered it."""
     doubt: str = ""
     """Why the object may be deployed differently, or not at all; usually empty."""
-    is_known: bool = True
+    is_checkable: bool = True
     """Whether the object can be checked in spite of `doubt`."""
     later_keys: tuple[str, ...] = ()
     """For a ConfigMap or Secret, the keys that a controller is known to write into it."""
@@ -153,7 +153,7 @@ class Build(Record, dict=True, kw_only=True):
     """The file and line of the kustomization, chart or object that declares the build."""
     files: Mapping[str, File] = field(default_factory=dict)
     """All files that kustomize or Helm may read, by their paths in its temporary folder."""
-    gaps: tuple[BuildGap, ...] = ()
+    omitted_parts: tuple[BuildGap, ...] = ()
     notes: tuple[str, ...] = ()
     """Remarks for the user on what was assumed, such as where a dependency was taken from."""
     namespace: str = ""
@@ -185,7 +185,7 @@ class Build(Record, dict=True, kw_only=True):
         """Return the objects as kustomize or Helm prints them. Raises NotRenderedError."""
         raise NotImplementedError
 
-    def objects(self, downloads: Downloads) -> list[Item]:
+    def render_as_deployed(self, downloads: Downloads) -> list[Item]:
         """Return the objects with all that the deploy tool adds. Raises NotRenderedError."""
         items = self.render(downloads)
         if exports := [item.value for item in items if item.name.kind == "FieldExport"]:
@@ -232,14 +232,18 @@ class Build(Record, dict=True, kw_only=True):
         return self is other or self.key == other.key
 
     @cached_property
-    def origins(self) -> tuple[str, ...]:
+    def input_paths(self) -> tuple[str, ...]:
         """The paths of the files in the repository that the build reads."""
-        return tuple(dict.fromkeys(file.origin for file in self.files.values() if file.origin))
+        return tuple(
+            dict.fromkeys(
+                file.repository_path for file in self.files.values() if file.repository_path
+            )
+        )
 
     @cached_property
-    def used(self) -> frozenset[str]:
-        """The `origins` that the build deploys, so that they need no check of their own."""
-        return frozenset(self.origins)
+    def deployed_paths(self) -> frozenset[str]:
+        """The `input_paths` that the build deploys, so that they need no check of their own."""
+        return frozenset(self.input_paths)
 
     @cached_property
     def may_declare_builds(self) -> bool:
@@ -283,7 +287,7 @@ class Build(Record, dict=True, kw_only=True):
         """Yield the files that are worth searching, which are all but Markdown files."""
         return (file for path, file in self.files.items() if not path.endswith(".md"))
 
-    def failure(self, program: str, error: ProgramError) -> RenderError:
+    def make_render_error(self, program: str, error: ProgramError) -> RenderError:
         """Return a RenderError for a failed program, with the secrets of this build masked."""
         texts = (file.content.decode(errors="replace") for file in self._manifests())
         secrets = self.secrets.union(*map(secrets_in, texts))
@@ -327,7 +331,7 @@ class UnrenderableBuild(Build, dict=True, kw_only=True):
         return str(self.error), self.declaration
 
     @cached_property
-    def used(self) -> frozenset[str]:
+    def deployed_paths(self) -> frozenset[str]:
         return self.own_files
 
     @cached_property
@@ -348,21 +352,23 @@ class PlainFiles(Build, dict=True, kw_only=True):
     """
 
     @cached_property
-    def used(self) -> frozenset[str]:
+    def deployed_paths(self) -> frozenset[str]:
         """All its files, except those that have objects of Flux or Argo CD but are not YAML.
 
         The builds in such a file cannot be read, so the file still needs a check of its own.
         """
-        files = (file for file in self.files.values() if file.origin)
+        files = (file for file in self.files.values() if file.repository_path)
         return frozenset(
-            file.origin for file in files if not declares_builds(file.content) or _is_yaml(file)
+            file.repository_path
+            for file in files
+            if not declares_builds(file.content) or _is_yaml(file)
         )
 
     def render(self, downloads: Downloads) -> list[Item]:
         items: list[Item] = []
         for path, file in self.files.items():
             try:
-                items += items_in(file.content, path, file.origin)
+                items += items_in(file.content, path, file.repository_path)
             except RenderError:
                 if not self.is_as_written:
                     raise
@@ -371,7 +377,7 @@ class PlainFiles(Build, dict=True, kw_only=True):
 
 def _is_yaml(file: File) -> bool:
     with suppress(RenderError):
-        return parse_documents(file.content, file.origin) is not None
+        return parse_documents(file.content, file.repository_path) is not None
     return False
 
 
@@ -417,7 +423,7 @@ def items_in(
         manifests = mappings_in_list(top["items"]) if is_list else [top]
         for manifest in manifests:
             if "kind" in manifest:
-                position = document.places.get(id(manifest), (document.line, 1))
+                position = document.object_positions.get(id(manifest), (document.line, 1))
                 yield Item(manifest, Source(origin, *position) if origin else None)
 
 

@@ -5,7 +5,7 @@ of a file of values that nothing refers to. This module takes the changed files 
 deployed, and removes those that a *build* (a run of kustomize or Helm, or a set of plain manifests)
 accounts for. The rest are reported as not checked.
 
-A build's `origins` are the files of the repository that it reads, and `used` are those of them that
+A build's `origins` are the files of the repository that it reads, and `deployed_paths` are those of them that
 it is known to deploy. A *root* is a kustomization, chart or folder that nothing else includes. It
 is rendered as it is now (`new`), and as it was at --base-ref (`old`).
 """
@@ -122,7 +122,7 @@ def _is_for_tests(tree: Tree, path: str) -> bool:
     while path != ROOT:
         folder = parent_folder(path)
         is_test_folder = path.rpartition("/")[2] in CHART_TEST_FOLDERS
-        if is_test_folder and CHART_FILE in tree.names(folder):
+        if is_test_folder and CHART_FILE in tree.entry_names(folder):
             return True
         path = folder
     return False
@@ -171,16 +171,16 @@ def _files_covered_by(
     """Return the changed files that a build covers: it deploys them, or is reported as failed."""
     if isinstance(build, UnrenderableBuild):
         return changed.intersection(build.files)
-    changed_inputs = changed.intersection(build.origins)
+    changed_inputs = changed.intersection(build.input_paths)
     if not changed_inputs or output.error:
         return changed_inputs
     # No deploy tool changes these files, so `check` reads each manifest among them directly.
     if isinstance(build, PlainFiles) and build.is_as_written:
-        return {file.origin for file in build.files.values() if is_manifest(file.content)}
+        return {file.repository_path for file in build.files.values() if is_manifest(file.content)}
     covered = {
         path
         for path in changed_inputs
-        if path in build.used or _is_standard_chart_file(build, path)
+        if path in build.deployed_paths or _is_standard_chart_file(build, path)
     }
     if isinstance(build, HelmBuild):
         # Whether a template reads a file through .Files can depend on the values. To find out,
@@ -195,7 +195,7 @@ def _files_covered_by(
 
 
 def _is_standard_chart_file(build: Build, path: str) -> bool:
-    is_beside_chart = join_in_tree(parent_folder(path), CHART_FILE) in build.origins
+    is_beside_chart = join_in_tree(parent_folder(path), CHART_FILE) in build.input_paths
     return is_beside_chart and path.rpartition("/")[2] in _STANDARD_CHART_FILES
 
 
@@ -210,13 +210,19 @@ def _chart_data_files(build: HelmBuild) -> set[str]:
                 prefixes.append(chart_folder + prefix.decode(errors="replace"))
     any_prefix = tuple(prefixes)
     return {
-        file.origin
+        file.repository_path
         for path, file in files.items()
-        if file.origin and path.startswith(any_prefix) and not _CHART_DOCUMENTATION.search(path)
+        if file.repository_path
+        and path.startswith(any_prefix)
+        and not _CHART_DOCUMENTATION.search(path)
     }
 
 
 def _without_files(build: HelmBuild, origins: Sequence[str]) -> HelmBuild:
     """Return the build with the files at these paths of the repository removed from its chart."""
-    files = {path: file for path, file in build.chart.files.items() if file.origin not in origins}
+    files = {
+        path: file
+        for path, file in build.chart.files.items()
+        if file.repository_path not in origins
+    }
     return replace(build, chart=replace(build.chart, files=files)).with_files()

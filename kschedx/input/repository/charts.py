@@ -80,7 +80,7 @@ class Chart(Record):
 
     files: Mapping[str, File] = field(default_factory=dict)
     """The files by their paths within the chart."""
-    missing: tuple[Dependency, ...] = ()
+    missing_dependencies: tuple[Dependency, ...] = ()
     """The dependencies that are not in the repository."""
     notes: tuple[str, ...] = ()
     """Remarks for the user, such as the folder that a dependency was taken from."""
@@ -92,7 +92,7 @@ class Chart(Record):
         Other files in the chart's folder, such as an example, may have no effect on its output.
         """
         files = (file for path, file in self.files.items() if _DEPLOYED_FILE.fullmatch(path))
-        return frozenset(file.origin for file in files if file.origin)
+        return frozenset(file.repository_path for file in files if file.repository_path)
 
     def files_with_dependencies(
         self, downloads: Downloads, values: Mapping[str, Any]
@@ -103,7 +103,7 @@ class Chart(Record):
         """
         files = dict(self.files)
         values = merge_values((first_mapping(files.get(VALUES_FILE), VALUES_FILE), values))
-        for dependency in self.missing:
+        for dependency in self.missing_dependencies:
             if dependency.is_enabled(values):
                 new_files = unpack_chart(downloads.chart(dependency.chart))
             else:
@@ -125,7 +125,7 @@ def _stub_chart_file(chart: RemoteChart) -> File:
 def remote_chart(chart: RemoteChart) -> Chart:
     """Return a chart that is downloaded when it is rendered."""
     # It is an empty chart with one missing dependency, which is unpacked into the top folder.
-    return Chart(missing=(Dependency(ROOT, chart),))
+    return Chart(missing_dependencies=(Dependency(ROOT, chart),))
 
 
 @lru_cache(maxsize=64)  # many releases share a chart
@@ -155,7 +155,7 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
             continue
         subchart = local_chart(tree, local_folder, depth + 1)
         files |= {join_in_tree(subfolder, path): file for path, file in subchart.files.items()}
-        for nested in subchart.missing:
+        for nested in subchart.missing_dependencies:
             missing.append(Dependency(join_in_tree(subfolder, nested.folder), nested.chart))
         # Without file://, a sibling folder stands in for the download, which the user should know.
         if not repository.startswith("file://"):

@@ -39,8 +39,8 @@ _MAX_CHOICES: Final = 6
 class Part(Record):
     """A reference to one build of a cluster: the rendered root, and the build's name in it."""
 
-    rendered: RenderedRoot
-    name: Name
+    rendered_root: RenderedRoot
+    build_name: Name
 
 
 class ClusterBuilds(Record):
@@ -61,9 +61,9 @@ class ClusterBuilds(Record):
         of_all_builds = set[bool | None]()
         of_builds_with_removals = set[bool | None]()
         for part in self.parts:
-            old = part.rendered.old
-            new = part.rendered.new
-            name = part.name
+            old = part.rendered_root.old
+            new = part.rendered_root.new
+            name = part.build_name
             if old is None or not _has_own_objects(old, name):
                 continue
             prunes = _build_prunes(old, new, name)
@@ -102,7 +102,7 @@ def _has_own_objects(rendering: Rendering, name: Name) -> bool:
     if name.kind != FOLDER:
         return bool(items)
     flux_builds = (build for key, build in rendering.builds.items() if key.kind == "Kustomization")
-    flux_files = {path for build in flux_builds for path in build.used}
+    flux_files = {path for build in flux_builds for path in build.deployed_paths}
     return any(item.source is None or item.source.file not in flux_files for item in items)
 
 
@@ -154,21 +154,23 @@ def _split_by_environment(
     Only a root of several plain folders can have environments.
     """
     objects_by_folder: dict[str, dict[Hashable, Any]] = {}
-    if len(parts) > 1 and all(part.name.kind == FOLDER for part in parts):
-        objects_by_folder = {part.name.name: _objects_of(part, namespace) for part in parts}
+    if len(parts) > 1 and all(part.build_name.kind == FOLDER for part in parts):
+        objects_by_folder = {part.build_name.name: _objects_of(part, namespace) for part in parts}
     root_environments = find_environments(objects_by_folder)
     if not root_environments:
         yield root_folder, tuple(parts)
     for environment in root_environments:
-        environment_parts = (part for part in parts if part.name.name in environment.paths)
+        environment_parts = (part for part in parts if part.build_name.name in environment.paths)
         yield environment.name, tuple(environment_parts)
 
 
 def _objects_of(part: Part, namespace: str) -> dict[Hashable, Any]:
     """Return the manifests of a plain folder, both now and in the base, by version and identity."""
     objects: dict[Hashable, Any] = {}
-    for version, rendering in enumerate((part.rendered.new, part.rendered.old)):
-        output = rendering.outputs.get(part.name, BuildOutput()) if rendering else BuildOutput()
+    for version, rendering in enumerate((part.rendered_root.new, part.rendered_root.old)):
+        output = (
+            rendering.outputs.get(part.build_name, BuildOutput()) if rendering else BuildOutput()
+        )
         for item in output.items:
             if name := text_at(item.value, "metadata.name"):
                 key = version, item.group, item.name.kind, item.name.namespace or namespace, name
@@ -208,7 +210,7 @@ def variants_of_named_roots(repository: Repository, roots: Sequence[RenderedRoot
 
 
 def _input_files(rendered: RenderedRoot) -> set[str]:
-    return {path for build in rendered.new.builds.values() for path in build.origins}
+    return {path for build in rendered.new.builds.values() for path in build.input_paths}
 
 
 def _require_destination(
@@ -266,8 +268,14 @@ def _exclusive_contents(repository: Repository, rendered: RenderedRoot) -> set[N
         # not done for an overlay that the user has named.
         is_discovered = name.kind == KUSTOMIZATION and name.name not in repository.named_paths
         if isinstance(build, KustomizeBuild) and is_discovered:
-            files = (file for file in build.files.values() if file.origin in build.resources)
-            contents.update(file.origin for file in files if mentions_kind_with_pods(file.content))
+            files = (
+                file
+                for file in build.files.values()
+                if file.repository_path in build.resource_paths
+            )
+            contents.update(
+                file.repository_path for file in files if mentions_kind_with_pods(file.content)
+            )
     return contents
 
 

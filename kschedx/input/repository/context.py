@@ -30,7 +30,7 @@ class BuildTools(Record):
     """The settings and services that all builds of one command share."""
 
     downloads: Downloads
-    server: Release
+    kube_version: Release
     """The Kubernetes version for which charts are rendered."""
     namespace: str
     """The namespace of objects that state none."""
@@ -44,7 +44,7 @@ class BuildTools(Record):
     """Whether --base-ref is given."""
     absent_files: AbsentFiles
     local_sources: LocalSources
-    unread_changes: Callable[[], Collection[str] | None] = lambda: None
+    find_unread_changed_files: Callable[[], Collection[str] | None] = lambda: None
     """Returns the changed files that no top-level kustomization reads; None if unknown."""
 
 
@@ -53,15 +53,15 @@ class Context(Record):
 
     tree: Tree
     tools: BuildTools
-    find: Callable[[Name], Item | None]
+    find_rendered_object: Callable[[Name], Item | None]
     """Returns a rendered object by its name; None if the repository has no such object.
 
     It raises NotYetError while a build that has not run yet may still give the object.
     """
-    note: Callable[[str], None]
+    add_note: Callable[[str], None]
     """Adds a remark for the user to the build, such as an assumption that was made."""
 
-    def repository(self, url: str, revision: str, path: str, *, is_pinned: bool) -> Tree:
+    def repository_tree(self, url: str, revision: str, path: str, *, is_pinned: bool) -> Tree:
         """Return the files of the git repository at `url` in `revision`. Raises NotRenderedError.
 
         The result is `tree` if the URL and the branch are those of the repository being checked.
@@ -77,11 +77,13 @@ class Context(Record):
         if is_this_repository and not is_pinned:
             if branch in self.tools.branches():
                 if not remotes:
-                    self.note(ASSUMED_THIS_REPOSITORY)
+                    self.add_note(ASSUMED_THIS_REPOSITORY)
                 return self.tree
             description = f"the branch {branch}, which is not checked out,"
         try:
-            return self.tools.downloads.repository(url, revision or "HEAD", printable(description))
+            return self.tools.downloads.fetch_repository(
+                url, revision or "HEAD", printable(description)
+            )
         except OutOfReachError as error:
             if is_this_repository or not self.tree.is_folder(path) or path == ROOT:
                 raise

@@ -34,7 +34,7 @@ class DeployedParts:
         """The patterns of the paths that a helmfile, Flux or Argo CD may deploy."""
         builds = [build for rendered in roots for build in rendered.new.builds.values()]
         self._has_deploy_tool = any(
-            build.name.kind in _DEPLOYING_KINDS and build.origins for build in builds
+            build.name.kind in _DEPLOYING_KINDS and build.input_paths for build in builds
         )
         """Whether Flux or Argo CD deploys any file of this repository."""
         self._remote_charts: set[str] = set()
@@ -50,29 +50,29 @@ class DeployedParts:
         undeployed = set[str]()
         deployed = set[str]()
         for part in cluster.parts:
-            if build := part.rendered.new.builds.get(part.name):
+            if build := part.rendered_root.new.builds.get(part.build_name):
                 files = deployed if self._may_be_deployed(part) else undeployed
-                files.update(build.origins, [build.source.file])
+                files.update(build.input_paths, [build.source.file])
         return set(
             map(self._repository.display_path, undeployed - deployed - self._repository.named_paths)
         )
 
     def _may_be_deployed(self, part: Part) -> bool:
         """Return False only if the repository shows that nothing deploys this build."""
-        is_plain = part.name.kind == FOLDER
-        folder = part.name.name if is_plain else part.rendered.root.folder
+        is_plain = part.build_name.kind == FOLDER
+        folder = part.build_name.name if is_plain else part.rendered_root.root.folder
         if folder in self._repository.named_paths or refers_to(self._references, folder):
             return True
         # Nothing refers to the outermost objects of Flux or Argo CD: somebody applies them by hand.
-        builds = part.rendered.new.builds.values()
+        builds = part.rendered_root.new.builds.values()
         if any(build.may_declare_builds or build.name.kind in _DEPLOYING_KINDS for build in builds):
             return True
         # What is deployed is a published version of this chart, with other values.
-        if part.name.kind == CHART and folder.rpartition("/")[2] in self._remote_charts:
+        if part.build_name.kind == CHART and folder.rpartition("/")[2] in self._remote_charts:
             return False
         while folder != ROOT:
             folder = parent_folder(folder)
-            if not set(KUSTOMIZATION_FILES).isdisjoint(self._repository.tree.names(folder)):
+            if not set(KUSTOMIZATION_FILES).isdisjoint(self._repository.tree.entry_names(folder)):
                 # The kustomization in this parent folder does not include the part. Without a
                 # deploy tool, the part may still be an overlay that lies below its own base.
                 return not (is_plain or self._has_deploy_tool)

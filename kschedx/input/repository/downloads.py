@@ -93,7 +93,7 @@ class Downloads:
             repr(arguments), lambda _: _helm_pull(arguments, environment_of_user())
         )
 
-    def repository(self, url: str, revision: str, what: str = "") -> Tree:
+    def fetch_repository(self, url: str, revision: str, what: str = "") -> Tree:
         """Return the files of a branch, tag or commit of a git repository.
 
         `what` describes the download in the error message if it is not allowed.
@@ -106,7 +106,7 @@ class Downloads:
             f"{url} {revision}", lambda cache_path: _fetch_repository(url, revision, cache_path)
         )
 
-    def file(self, url: str) -> bytes:
+    def fetch_file(self, url: str) -> bytes:
         """Return the content of a file. It may change at any time, so it is not cached on disk."""
         self._require_allowed("a remote file", url)
         return self._download_once(url, lambda _: _download_file(url))

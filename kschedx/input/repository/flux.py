@@ -61,29 +61,29 @@ def builds_of_kustomization(item: Item, source: Source, context: Context) -> lis
         raise RenderError(f"its path {path} does not exist", lacks_path=True)
     content = _kustomization_content(spec, tree, path)
     downloads = context.tools.downloads
-    server = context.tools.server
+    server = context.tools.kube_version
     build = KustomizeCollector(downloads, server).build(tree, path, content, item.name, source)
-    # `refusal` is an error found while the files were collected, such as a missing resource.
-    if isinstance(build.refusal, RenderError) and isinstance(tree, IgnoringTree):
+    # `collection_error` is an error found while the files were collected, such as a missing resource.
+    if isinstance(build.collection_error, RenderError) and isinstance(tree, IgnoringTree):
         # A file may be in git, but be left out of Flux's artifact. If the build fares differently
         # with all files, tell the user that this is the cause.
         unfiltered = KustomizeCollector(downloads, server).build(
             tree.whole, path, content, item.name, source
         )
-        if str(unfiltered.refusal) != str(build.refusal):
-            why = f"{build.refusal} in Flux's artifact: .sourceignore or the source leaves it out"
-            build = replace(build, refusal=RenderError(why))
+        if str(unfiltered.collection_error) != str(build.collection_error):
+            why = f"{build.collection_error} in Flux's artifact: .sourceignore or the source leaves it out"
+            build = replace(build, collection_error=RenderError(why))
     annotations = dict(mapping_or_empty(value_at(spec, "commonMetadata.annotations")))
     if spec.get("force"):  # it acts as if each object had the annotation
-        annotations[FLUX_FORCE.key] = FLUX_FORCE.word
-        annotations[INHERITED] = FLUX_FORCE.word
+        annotations[FLUX_FORCE.key] = FLUX_FORCE.enabling_value
+        annotations[INHERITED] = FLUX_FORCE.enabling_value
     return [
         replace(
             build,
             variables=variables,
             destination=destination_of(spec),
             prunes=bool(spec.get("prune")),
-            labels=flux_labels_of(item, FLUX.mark),
+            labels=flux_labels_of(item, FLUX.tracking_key),
             annotations=annotations,
             kept_fields=tuple(_kept_fields(spec)),
             creates_namespace=False,
@@ -125,7 +125,9 @@ def prunes_when_removed(item: Item) -> bool:
         annotations=_string_map_at(item, "metadata.annotations"),
     )
     # With one of the options of `FLUX.keep`, the Kustomization itself is not pruned.
-    if item.spec.get("suspend") or any(option.is_in(metadata) for option in FLUX.keep):
+    if item.spec.get("suspend") or any(
+        option.is_enabled_in(metadata) for option in FLUX.keep_options
+    ):
         return False
     # MirrorPrune follows `spec.prune`, Orphan keeps the objects, and any other policy deletes them.
     policy = text_at(item.spec, "deletionPolicy") or "MirrorPrune"
@@ -196,7 +198,7 @@ def _variables(item: Item, context: Context) -> Variables | None:
     may_grow = False
     values: dict[str, str | None] = {}  # None is a value that is not known, such as a secret
     for reference in mappings_in_list(post_build.get("substituteFrom")):
-        provider = context.find(referenced_name(item, reference))
+        provider = context.find_rendered_object(referenced_name(item, reference))
         if provider is None:
             # The repository lacks the object. If it may exist in the cluster, it has unknown names.
             is_complete &= is_taken_as_absent(reference, context)

@@ -109,7 +109,7 @@ class FluxRelease(HelmBuild, dict=True, kw_only=True):
             try:
                 patched = items_in(kustomize(files, ROOT), str(self.name))
             except ProgramError as error:
-                raise self.failure("a post-renderer", error) from error
+                raise self.make_render_error("a post-renderer", error) from error
             items = [replace(originals.get(item.name, item), value=item.value) for item in patched]
         return items
 
@@ -117,7 +117,7 @@ class FluxRelease(HelmBuild, dict=True, kw_only=True):
 def _hook_events(item: Item) -> list[str]:
     """Return the events of a Helm hook, such as "pre-install"; empty for any other object."""
     events = value_in(item.value, _HOOK_ANNOTATION_PATH)
-    return HELM_HOOK.syntax.words(events) if isinstance(events, str) else []
+    return HELM_HOOK.syntax.split_values(events) if isinstance(events, str) else []
 
 
 def builds_of_helm_release(item: Item, source: Source, context: Context) -> list[Build]:
@@ -140,13 +140,13 @@ def builds_of_helm_release(item: Item, source: Source, context: Context) -> list
         name=item.name,
         source=source,
         chart=chart,
-        release=release,
+        release_name=release,
         namespace=target_namespace or item.name.namespace or context.tools.namespace,
         creates_namespace=not target_namespace or bool(value_at(spec, "install.createNamespace")),
-        server=context.tools.server,
-        values=(*default_files, *referenced_files, inline_file),
+        kube_version=context.tools.kube_version,
+        values_files=(*default_files, *referenced_files, inline_file),
         options=options,
-        has_defaults=not default_files,
+        uses_default_values=not default_files,
         values_field=("spec", "values"),
         checks_schema=not skips_schema,
         post_renderers=_post_renderers(spec),
@@ -155,7 +155,7 @@ def builds_of_helm_release(item: Item, source: Source, context: Context) -> list
         secrets=secrets,
         destination=destination_of(spec),
         prunes=True,  # Helm deletes the objects that a release no longer has
-        labels=flux_labels_of(item, FLUX_RELEASE.mark),
+        labels=flux_labels_of(item, FLUX_RELEASE.tracking_key),
         annotations=common_annotations | {RELEASE_NAME: release},
     )
     return [build.with_files()]
@@ -277,7 +277,7 @@ def _values_text(item: Item, reference: Mapping[str, Any], context: Context) -> 
     """Return the text that an entry of `valuesFrom` names; None if it is optional and absent."""
     name = referenced_name(item, reference)
     key = text_at(reference, "valuesKey") or VALUES_FILE
-    provider = context.find(name)
+    provider = context.find_rendered_object(name)
     if provider is None and is_taken_as_absent(reference, context):
         return None
     if provider is None or "sops" in provider.value:

@@ -70,7 +70,7 @@ def is_taken_as_absent(reference: Mapping[str, Any], context: Context) -> bool:
     is_absent = bool(reference.get("optional")) and reference.get("kind") == "ConfigMap"
     if is_absent:
         name = printable(text_at(reference, "name"))
-        context.note(
+        context.add_note(
             f"the optional ConfigMap {name} is not in the repository, so it counts as absent"
         )
     return is_absent
@@ -87,7 +87,7 @@ def find_source(name: Name, context: Context) -> Item:
 
     Raises OutOfReachError if the repository lacks it, or it has a field that kschedx does not know.
     """
-    source = context.find(name)
+    source = context.find_rendered_object(name)
     if source is None:
         why = f"the {name.kind or 'source'} is not in the repository"
         raise OutOfReachError(why, "add a file that defines it, in any folder")
@@ -160,7 +160,7 @@ def source_tree(item: Item, reference: Mapping[str, Any], path: str, context: Co
     else:
         pins = [text_at(spec, f"ref.{key}") for key in _PINNING_FIELDS]
         revision = next(filter(None, pins), text_at(spec, "ref.branch"))
-        tree = context.repository(text_at(spec, "url"), revision, path, is_pinned=any(pins))
+        tree = context.repository_tree(text_at(spec, "url"), revision, path, is_pinned=any(pins))
     sparse_folders = tuple(strings_in(spec.get("sparseCheckout")))
     return _git_artifact(tree, sparse_folders, text_at(spec, "ignore"))
 
@@ -171,7 +171,7 @@ def _definition_of(name: Name, context: Context, *, is_needed: bool) -> Item | N
     If it cannot be read, raises OutOfReachError if it `is_needed`, and else returns None.
     """
     try:
-        return find_source(name, context) if context.find(name) else None
+        return find_source(name, context) if context.find_rendered_object(name) else None
     except OutOfReachError:
         if is_needed:
             raise

@@ -30,12 +30,14 @@ def _common_value(first: Any, second: Any, schema: Schema) -> Any:
         return first
     if isinstance(first, dict) and isinstance(second, dict):
         return {
-            key: _common_value(first[key], second[key], schema.of(key))
+            key: _common_value(first[key], second[key], schema.field_schema(key))
             for key in first
             if key in second
         }
     if isinstance(first, list) and isinstance(second, list):
-        return [_common_value(*pair, schema.item) for pair in zip(first, second, strict=False)]
+        return [
+            _common_value(*pair, schema.item_schema) for pair in zip(first, second, strict=False)
+        ]
     if isinstance(first, str) and isinstance(second, str):
         if schema.type == "byte":
             # The API server refuses a value that is not base64. If the chart has that mistake,

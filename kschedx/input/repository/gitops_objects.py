@@ -31,7 +31,7 @@ def gitops_objects_of(
         objects = deployed if name in rendering.declarations else others
         objects += _objects_of_build(name, rendering, repository, namespace)
     # A plain file may be read as it is, and again as the tool deploys it. The latter counts.
-    identities = {item.identity for item in deployed if not item.generated}
+    identities = {item.identity for item in deployed if not item.generated_applications}
     objects = [*deployed, *(item for item in others if item.identity not in identities)]
     if objects and _rules_out_other_patches(repository):
         return tuple(replace(item, may_be_overridden=False) for item in objects)
@@ -58,7 +58,7 @@ def _objects_of_build(
     if isinstance(build, ApplicationSet):
         generated = tuple(build.applications)
         items = [rendering.declarations[name].item]
-        name = rendering.declarations[name].parent
+        name = rendering.declarations[name].parent_build
     for item in filter(_can_be_validated, items):
         source = item.source or build.source
         chain = rendering.dependency_chain(name)
@@ -69,14 +69,14 @@ def _objects_of_build(
             item.value,
             replace(source, file=repository.display_path(source.file or ROOT)),
             content_of(rendering.tree, source.file) if item.source else b"",
-            is_final=_is_output_final(name, rendering, repository),
+            is_applied_as_is=_is_output_final(name, rendering, repository),
             has_default_values=any(has_only_defaults(rendering.builds.get(each)) for each in chain),
-            generated=generated,
+            generated_applications=generated,
         )
 
 
 def _can_be_validated(item: Item) -> bool:
-    return item.is_declaration and item.is_known
+    return item.is_declaration and item.is_checkable
 
 
 def _is_output_final(name: Name, rendering: Rendering, repository: Repository) -> bool:
@@ -84,6 +84,6 @@ def _is_output_final(name: Name, rendering: Rendering, repository: Repository) -
     if name not in rendering.declarations:
         return False
     builds = (rendering.builds[each] for each in rendering.dependency_chain(name))
-    if any(build.gaps for build in builds):  # the part that was left out may be a patch
+    if any(build.omitted_parts for build in builds):  # the part that was left out may be a patch
         return False
     return ROOT in repository.named_paths or rendering.deploys_itself

@@ -131,8 +131,8 @@ def _run_helm(input_json: bytes) -> list[list[str]]:
         name=Name(CHART, "", "templates"),
         source=Source(""),
         chart=Chart(files),
-        release="templates",
-        server=Release(),
+        release_name="templates",
+        kube_version=Release(),
     )
     [item] = build.with_files().render(Downloads(allowed=False))
     results: list[list[str]] = item.value["results"]

@@ -5,7 +5,7 @@ rendered twice if its output can depend on something that kschedx cannot know: a
 secret for which `UNKNOWN_VALUE` stands in. Comparing both outputs shows which fields depend on it.
 OutOfReachError means that the output cannot be known, and RenderError that helm fails.
 
-A file's `origin` is its path in the user's repository. It is empty for a file that is downloaded,
+A file's `repository_path` is its path in the user's repository. It is empty for a file that is downloaded,
 unpacked or generated, which the user cannot edit.
 """
 
@@ -93,15 +93,15 @@ class HelmBuild(Build, dict=True, kw_only=True):
     """One run of `helm template`: a chart with its values. Call `with_files` after creating it."""
 
     chart: Chart
-    release: str
+    release_name: str
     """The name of the Helm release."""
-    server: Release
+    kube_version: Release
     """The Kubernetes version for which the chart is rendered."""
-    values: Sequence[File] = ()
+    values_files: Sequence[File] = ()
     """The files of values. A later file overrides an earlier one."""
     options: Sequence[str] = ()
     """Further options of helm, such as "--set=a=b"."""
-    has_defaults: bool = True
+    uses_default_values: bool = True
     """Whether the chart's own values.yaml counts."""
     values_field: tuple[str | int, ...] = ()
     """The field of the HelmRelease or Application in which a fix can set values; may be empty."""
@@ -119,18 +119,20 @@ class HelmBuild(Build, dict=True, kw_only=True):
 
     def with_files(self) -> Self:
         """Return the build with `files` set from the chart and the values."""
-        files = {f"values/{number}.yaml": file for number, file in enumerate(self.values)}
+        files = {f"values/{number}.yaml": file for number, file in enumerate(self.values_files)}
         files |= {f"{_CHART_FOLDER}/{path}": file for path, file in self.chart.files.items()}
         return replace(self, files=files, notes=self.chart.notes)
 
     @property
     def settings(self) -> Any:
-        values = self.options, self.has_defaults, self.checks_schema, self.is_for_kustomize
-        return self.release, self.server.minor, self.chart.missing, values
+        values = self.options, self.uses_default_values, self.checks_schema, self.is_for_kustomize
+        return self.release_name, self.kube_version.minor, self.chart.missing_dependencies, values
 
     @cached_property
-    def used(self) -> frozenset[str]:
-        return self.chart.deployed_files.union(file.origin for file in self.values if file.origin)
+    def deployed_paths(self) -> frozenset[str]:
+        return self.chart.deployed_files.union(
+            file.repository_path for file in self.values_files if file.repository_path
+        )
 
     @property
     def values_file(self) -> str:
@@ -140,18 +142,20 @@ class HelmBuild(Build, dict=True, kw_only=True):
         of something else, such as a HelmRelease.
         """
         defaults = self.chart.files.get(VALUES_FILE) if self.name.kind == CHART else None
-        for file in reversed((defaults, *self.values)):
-            if file and file.origin:
-                return file.origin
+        for file in reversed((defaults, *self.values_files)):
+            if file and file.repository_path:
+                return file.repository_path
         return ""
 
-    def given_values(self) -> dict[str, Any]:
+    def merged_values(self) -> dict[str, Any]:
         """Return the merged files of values, with the booleans that the `--set` options set.
 
         That is enough to tell which dependencies are enabled. Raises RenderError if a file is not
         YAML.
         """
-        layers = [first_mapping(file, file.origin or "values") for file in self.values]
+        layers = [
+            first_mapping(file, file.repository_path or "values") for file in self.values_files
+        ]
         for path, switch in _BOOLEAN_OPTION.findall(" ".join(self.options)):
             value: Any = switch == "true"
             for key in reversed(path.split(".")):
@@ -160,13 +164,13 @@ class HelmBuild(Build, dict=True, kw_only=True):
         return merge_values(layers)
 
     def render(self, downloads: Downloads) -> list[Item]:
-        if "${" in self.release + self.namespace:  # a variable that was not substituted
+        if "${" in self.release_name + self.namespace:  # a variable that was not substituted
             raise OutOfReachError(UNKNOWN_VARIABLE)
-        if not _RELEASE_NAME.fullmatch(self.release):
+        if not _RELEASE_NAME.fullmatch(self.release_name):
             raise RenderError("its release name is not valid")
         try:
             return self._render_marking_unknowns(
-                self.chart.files_with_dependencies(downloads, self.given_values())
+                self.chart.files_with_dependencies(downloads, self.merged_values())
             )
         except OutOfReachError:
             # Even if the output cannot be known, a syntax error can be reported.
@@ -181,11 +185,13 @@ class HelmBuild(Build, dict=True, kw_only=True):
         templates = {
             f"{_CHART_FOLDER}/{path}": file.content
             for path, file in self.chart.files.items()
-            if file.origin and path.startswith(("templates/", ".helmignore"))
+            if file.repository_path and path.startswith(("templates/", ".helmignore"))
         }
         if not templates:
             return
-        without_values = replace(self, values=(), options=(), reused_values=b"", cluster_options=())
+        without_values = replace(
+            self, values_files=(), options=(), reused_values=b"", cluster_options=()
+        )
         name = text_at(first_mapping(self.chart.files.get(CHART_FILE), CHART_FILE), "name")
         minimal_chart_file = as_json({"apiVersion": "v2", "name": name, "version": "1.0.0"})
         try:
@@ -231,14 +237,14 @@ class HelmBuild(Build, dict=True, kw_only=True):
 
     def _render_once(self, chart: Mapping[str, File]) -> list[Item]:
         """Render the files `chart` for the APIs that the cluster's version serves."""
-        served = served_kinds(self.server.minor)
+        served = served_kinds(self.kube_version.minor)
         versions = {version for version, _ in served}
         files = {path: file.content for path, file in self.files.items()}
         files |= {
             f"{_CHART_FOLDER}/{path}": _without_removed_apis(file.content, versions)
             for path, file in chart.items()
         }
-        if not self.has_defaults:
+        if not self.uses_default_values:
             files[f"{_CHART_FOLDER}/{VALUES_FILE}"] = b""
         apis = sorted({*versions, *(f"{version}/{kind}" for version, kind in served)})
         try:
@@ -259,11 +265,11 @@ class HelmBuild(Build, dict=True, kw_only=True):
         """Translate an error of helm into a SetupError, a ParseError or a plain RenderError."""
         if "unknown flag: --skip-schema-validation" in str(error):
             return SetupError("helm is older than 3.16")
-        failure = self.failure("helm", error)
+        failure = self.make_render_error("helm", error)
         match = _PARSE_ERROR.search(str(error))
-        if match and (file := self.chart.files.get(match[1])) and file.origin:
+        if match and (file := self.chart.files.get(match[1])) and file.repository_path:
             line = min(int(match[2]), len(file.content.splitlines()))
-            return ParseError(str(failure), Source(file.origin, line, 1))
+            return ParseError(str(failure), Source(file.repository_path, line, 1))
         return failure
 
     def _run_helm(self, files: Mapping[str, bytes], apis: Sequence[str]) -> bytes:
@@ -274,17 +280,17 @@ class HelmBuild(Build, dict=True, kw_only=True):
             command = [
                 helm,
                 "template",
-                self.release,
+                self.release_name,
                 str(folder / _CHART_FOLDER),
                 f"--namespace={self.namespace}",
-                f"--kube-version=1.{self.server.minor}.{self.server.patch or 0}",
+                f"--kube-version=1.{self.kube_version.minor}.{self.kube_version.patch or 0}",
                 f"--api-versions={','.join(apis)}",
             ]
             if not can_check_schema:
                 command.append("--skip-schema-validation")
             if self.reused_values:
                 command.append("--values=-")
-            for number in range(len(self.values)):
+            for number in range(len(self.values_files)):
                 command.append(f"--values={folder}/values/{number}.yaml")
             command += [*self.options, *self.cluster_options]
             environment = (
@@ -295,7 +301,7 @@ class HelmBuild(Build, dict=True, kw_only=True):
     def _can_check_schema(self, files: Mapping[str, bytes]) -> bool:
         """Return whether helm should validate the values against the schemas among `files`."""
         # A variable such as ${REPLICAS} is still a string, which the schema may refuse.
-        if not self.checks_schema or any(b"${" in file.content for file in self.values):
+        if not self.checks_schema or any(b"${" in file.content for file in self.values_files):
             return False
         schemas = (text for path, text in files.items() if path.endswith("/values.schema.json"))
         return all(map(_is_self_contained, schemas))
@@ -329,7 +335,7 @@ def _mark_if_different(first: Item, second: Item) -> Item:
     """Return `first`, marked as unknown if its second rendering differs in a field that matters."""
     for address, _ in differences(first.value, second.value):
         if _UNCHECKED_FIELDS.isdisjoint(address):
-            return replace(first, doubt=_DEPENDS_ON_UNKNOWN, is_known=False)
+            return replace(first, doubt=_DEPENDS_ON_UNKNOWN, is_checkable=False)
     return first
 
 
@@ -368,6 +374,6 @@ def _parse_helm_output(
     for name, text in zip(parts[::2], parts[1::2], strict=True):
         template = name.decode(errors="replace")
         file = chart.get(template.partition("/")[2])  # the name begins with the chart's name
-        source = Source(file.origin, 1, 1) if file and file.origin else None
+        source = Source(file.repository_path, 1, 1) if file and file.repository_path else None
         for item in items_in(text, template, as_kustomize=as_kustomize):
             yield Item(item.value, source, template)

@@ -70,13 +70,13 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
 
     They replace the entries of `files` with the same paths.
     """
-    resources: frozenset[str] = frozenset()
+    resource_paths: frozenset[str] = frozenset()
     """The paths in the repository of the files that hold whole objects, and not patches."""
     charts: Mapping[str, HelmBuild] = field(default_factory=dict)
     """The builds for `helmCharts`, by the file in the copy that gets their output."""
     variables: Variables | None = None
     """The variables that Flux substitutes in the output; None if nothing is substituted."""
-    refusal: NotRenderedError | None = None
+    collection_error: NotRenderedError | None = None
     """The error that was found while the files were collected; None if the build can run."""
     unknown_keys: tuple[str, ...] = ()
     """The keys of its kustomizations that kschedx does not know, and that may be mistakes."""
@@ -86,29 +86,33 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
     """Whether a namespaced object without a namespace is an error, as it is with Flux."""
 
     @cached_property
-    def used(self) -> frozenset[str]:
+    def deployed_paths(self) -> frozenset[str]:
         # A kustomization or chart that is only read as data still needs a check of its own. So the
-        # files that mark one count only through `included` and through the charts' own `used`.
+        # files that mark one count only through `included` and through the charts' own `deployed_paths`.
         # `tool_for` is true for such a file, which is a kustomization.yaml or Chart.yaml, say.
-        chart_files = {path for chart in self.charts.values() for path in chart.origins}
-        others = (path for path in self.origins if not tool_for(path) and path not in chart_files)
-        return self.included.union(others, *(chart.used for chart in self.charts.values()))
+        chart_files = {path for chart in self.charts.values() for path in chart.input_paths}
+        others = (
+            path for path in self.input_paths if not tool_for(path) and path not in chart_files
+        )
+        return self.included.union(
+            others, *(chart.deployed_paths for chart in self.charts.values())
+        )
 
     @property
     def settings(self) -> Any:
         charts = [chart.settings for chart in self.charts.values()]
-        return self.folder, self.rewritten, charts, self.variables, str(self.refusal)
+        return self.folder, self.rewritten, charts, self.variables, str(self.collection_error)
 
     @property
-    def own_file(self) -> str:
+    def kustomization_path(self) -> str:
         """The outermost kustomization file in the repository; empty if it is generated."""
         paths = (join_in_tree(self.folder, name) for name in KUSTOMIZATION_FILES)
-        return next((self.files[path].origin for path in paths if path in self.files), "")
+        return next((self.files[path].repository_path for path in paths if path in self.files), "")
 
     def render(self, downloads: Downloads) -> list[Item]:
-        if self.refusal is not None:
+        if self.collection_error is not None:
             self._refuse_mistaken_keys()
-            raise self.refusal
+            raise self.collection_error
         files = {
             path: file.content for path, file in self.files.items() if path not in self.rewritten
         }
@@ -117,15 +121,17 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
         try:
             output = self._run_kustomize({**files, **self.rewritten})
         except ProgramError as error:
-            if self.gaps:  # the cause may be a gap, as with a replacement from an absent object
-                raise self.gaps[0].error from error
+            if (
+                self.omitted_parts
+            ):  # the cause may be a gap, as with a replacement from an absent object
+                raise self.omitted_parts[0].error from error
             self._require_valid_yaml()
-            raise self.failure("kustomize", error) from error
+            raise self.make_render_error("kustomize", error) from error
         items: list[Item] = []
         for document in _DOCUMENT_START.split(output):
             items += self._parse_document(document)
-        if self.gaps and not items:
-            raise self.gaps[0].error
+        if self.omitted_parts and not items:
+            raise self.omitted_parts[0].error
         if self.needs_namespaces:
             _require_namespaces(items)
         return items
@@ -142,7 +148,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
         try:
             return kustomize(files, self.folder)
         except ProgramError:
-            if not self.gaps:
+            if not self.omitted_parts:
                 raise
         # A patch may be for an object that was left out.
         kustomization_paths = (path for path in self.rewritten if tool_for(path))
@@ -161,7 +167,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
             kustomize({KUSTOMIZATION_FILES[0]: as_json(dict.fromkeys(self.unknown_keys))}, ROOT)
         except ProgramError as error:
             if "unknown field" in str(error):
-                raise self.failure("kustomize", error) from error
+                raise self.make_render_error("kustomize", error) from error
 
     def _parse_document(self, text: bytes) -> Iterator[Item]:
         """Return the objects in one document of the output, with Flux's variables substituted."""
@@ -187,7 +193,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
         # A generated object has no `path`. `configuredIn` is the file that has its generator.
         path = text_at(origin, "path") or text_at(origin, "configuredIn")
         file = self.files.get(join_in_tree(self.folder, path))
-        source = _find_object_in(file, item.name) if file and file.origin else None
+        source = _find_object_in(file, item.name) if file and file.repository_path else None
         return Item(item.value | {"metadata": metadata}, source)
 
 
@@ -216,9 +222,9 @@ def _find_object_in(file: File, name: Name) -> Source:
             candidates.append((written_name not in name.name, -len(written_name), line))
         document_line += document.count(b"\n") + 1
     if not candidates:
-        return Source(file.origin, 1, 1)
+        return Source(file.repository_path, 1, 1)
     _, _, best_line = min(candidates)
-    return Source(file.origin, best_line, 1)
+    return Source(file.repository_path, best_line, 1)
 
 
 def kustomize(files: Mapping[str, bytes], folder: str) -> bytes:

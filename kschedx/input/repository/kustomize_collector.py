@@ -139,11 +139,11 @@ class KustomizeCollector:
             folder=folder,
             files=self._files,
             rewritten=self._rewritten,
-            resources=frozenset(self._resources),
+            resource_paths=frozenset(self._resources),
             charts=self._charts,
-            gaps=tuple(dict.fromkeys(self._gaps)),
+            omitted_parts=tuple(dict.fromkeys(self._gaps)),
             secrets=frozenset(self._secrets),
-            refusal=self._refusal,
+            collection_error=self._refusal,
             unknown_keys=tuple(self._unknown_keys),
             included=frozenset(self._included - {""}),
         )
@@ -233,18 +233,18 @@ class KustomizeCollector:
         return {**generator, "files": local}
 
     def _add_gap(self, place: _Location, error: OutOfReachError) -> None:
-        file = self._files.get(place.copy, File(b"")).origin
+        file = self._files.get(place.copy, File(b"")).repository_path
         self._gaps.append(BuildGap(file, str(error), error.remedy))
 
     def _collect_resource(self, place: _Location, entry: str) -> str:
         """Collect a file or folder that a kustomization names. Return the entry for the copy."""
         if _REMOTE_FILE.fullmatch(entry):
             path = f"{_generated_path(entry)}.yaml"
-            self._files[path] = File(self._downloads.file(entry))
+            self._files[path] = File(self._downloads.fetch_file(entry))
             return place.reference(path)
         target = self._download_resource(entry) if _URL.match(entry) else place.beside(entry)
         if not target.tree.is_folder(target.path):
-            self._resources.add(self._require_file(target, place).origin)
+            self._resources.add(self._require_file(target, place).repository_path)
         elif path_and_content := kustomization_in(target.tree, target.path):
             path, content = path_and_content
             included = _Location(target.tree, target.mount, path)
@@ -262,7 +262,7 @@ class KustomizeCollector:
         revision = (options.get("ref") or options.get("version") or ["HEAD"])[0]
         if url.startswith("github.com/"):
             url = f"https://{url}"
-        tree = self._downloads.repository(url, revision)
+        tree = self._downloads.fetch_repository(url, revision)
         return _Location(tree, _generated_path(f"{url} {revision}"), join_in_tree(ROOT, path))
 
     def _collect_plugin(self, place: _Location, entry: str, charts: list[dict[str, Any]]) -> str:
@@ -382,10 +382,10 @@ class KustomizeCollector:
             name=Name("Helm chart", "", name),
             source=Source(place.path),
             chart=chart,
-            release=text_at(entry, "releaseName") or "release-name",
+            release_name=text_at(entry, "releaseName") or "release-name",
             namespace=text_at(entry, "namespace") or namespace or "default",
-            server=self._server,
-            values=self._chart_values(place, entry, chart.files.get(VALUES_FILE)),
+            kube_version=self._server,
+            values_files=self._chart_values(place, entry, chart.files.get(VALUES_FILE)),
             options=[*capability_options(entry), *self._helm_options, *hook_options],
             is_for_kustomize=True,
         ).with_files()
@@ -393,9 +393,9 @@ class KustomizeCollector:
         if not self._downloads.is_allowed:
             try:
                 # This raises if the chart or an enabled dependency needs a download.
-                chart.files_with_dependencies(self._downloads, build.given_values())
+                chart.files_with_dependencies(self._downloads, build.merged_values())
             except OutOfReachError as error:
-                self._included.update(build.used)
+                self._included.update(build.deployed_paths)
                 self._add_gap(place, error)
                 return ""
         self._charts[f"{path}.yaml"] = build
@@ -452,7 +452,7 @@ class KustomizeCollector:
 
     def _keep_kustomization(self, place: _Location) -> None:
         if file := self._keep_file(place):
-            self._included.add(file.origin)
+            self._included.add(file.repository_path)
 
     def _keep_file(self, place: _Location) -> File | None:
         """Add a file to the copy and return it; None if it does not exist."""
@@ -483,7 +483,7 @@ def files_of_kustomization(tree: Tree, folder: str, server: Release) -> list[Fil
     _, content = path_and_content
     collector = KustomizeCollector(Downloads(allowed=False), server)
     build = collector.build(tree, folder, content, Name(KUSTOMIZATION, "", folder), Source(""))
-    return [file for file in build.files.values() if file.origin]
+    return [file for file in build.files.values() if file.repository_path]
 
 
 class _Location:

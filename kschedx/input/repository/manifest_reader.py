@@ -95,7 +95,7 @@ class ManifestReader:
 
         Without a base, raises KschedxError if a file that the user has named is not valid.
         """
-        builds = [(part.rendered.new, part.name) for part in cluster.parts]
+        builds = [(part.rendered_root.new, part.build_name) for part in cluster.parts]
         return self._read_builds(builds, others, around)
 
     def read_change(
@@ -105,18 +105,24 @@ class ManifestReader:
 
         An error of `new` that the base has too is turned into a report of something not checked.
         """
-        base = self._read_base(cluster, new.unrendered, around)
+        base = self._read_base(cluster, new.unrendered_folders, around)
         old_failures = [
-            failure for failure in new.unrendered if any(map(failure.fails_like, base.unrendered))
+            failure
+            for failure in new.unrendered_folders
+            if any(map(failure.fails_like, base.unrendered_folders))
         ]
         unchanged_files = set(self._unchanged_plain_files(cluster))
-        unread = (*new.unread, *map(_unread_for_old_failure, old_failures))
+        unread = (*new.skipped_inputs, *map(_unread_for_old_failure, old_failures))
         new = replace(
             new,
-            unrendered=tuple(failure for failure in new.unrendered if failure not in old_failures),
-            unread=tuple(skipped for skipped in unread if skipped.name not in unchanged_files),
+            unrendered_folders=tuple(
+                failure for failure in new.unrendered_folders if failure not in old_failures
+            ),
+            skipped_inputs=tuple(
+                skipped for skipped in unread if skipped.name not in unchanged_files
+            ),
         )
-        return new, replace(base, unrendered=())
+        return new, replace(base, unrendered_folders=())
 
     def broken_values(self, roots: Sequence[RenderedRoot]) -> Iterator[Unrendered]:
         """Yield an error for each invalid file of values that no build reads.
@@ -137,10 +143,10 @@ class ManifestReader:
     def _unchanged_plain_files(self, cluster: ClusterBuilds) -> Iterator[str]:
         """Yield the displayed paths of the files in plain folders that are the same in the base."""
         for part in cluster.parts:
-            if part.name.kind != FOLDER or not part.rendered.old:
+            if part.build_name.kind != FOLDER or not part.rendered_root.old:
                 continue
-            new = part.rendered.new.builds.get(part.name)
-            old = part.rendered.old.builds.get(part.name)
+            new = part.rendered_root.new.builds.get(part.build_name)
+            old = part.rendered_root.old.builds.get(part.build_name)
             if new and old:
                 same = new.files.items() & old.files.items()
                 yield from (self._repository.display_path(path) for path, _ in same)
@@ -154,22 +160,23 @@ class ManifestReader:
         read after the change, as in `failures_now`, is left out of the base too.
         """
         builds = [
-            (part.rendered.old, part.name)
+            (part.rendered_root.old, part.build_name)
             for part in cluster.parts
-            if not part.rendered.has_unknown_objects(part.name) and part.rendered.old
+            if not part.rendered_root.has_unknown_objects(part.build_name)
+            and part.rendered_root.old
         ]
         left_out: set[Name | str] = {each.folder for each in failures_now if each.tool == FILE}
         invalid_places = {failure.source for failure in failures_now}
         for part in cluster.parts:
-            output = part.rendered.new.outputs.get(part.name, BuildOutput())
+            output = part.rendered_root.new.outputs.get(part.build_name, BuildOutput())
             for item in output.items:
                 is_invalid = item.source and self.with_shown_path(item.source) in invalid_places
-                if is_invalid or not item.is_known:
+                if is_invalid or not item.is_checkable:
                     left_out.add(item.name)
             left_out.update(_objects_lost_in_new_gaps(part))
         manifests = self._read_builds(builds, (), around, without=left_out)
-        written = replace(manifests.written, warnings=self._warnings_on_base(manifests, builds))
-        failures = (*manifests.unrendered, *self._failures_of_base(cluster))
+        written = replace(manifests.all_objects, warnings=self._warnings_on_base(manifests, builds))
+        failures = (*manifests.unrendered_folders, *self._failures_of_base(cluster))
         deployers = _with_deletion_rules(manifests.deployers, cluster)
         # A removed Kustomization is dropped, as its objects already show what its deletion does.
         removed = set(_removed_kustomizations(cluster))
@@ -178,8 +185,8 @@ class ManifestReader:
         }
         return replace(
             manifests,
-            written=written,
-            unrendered=failures,
+            all_objects=written,
+            unrendered_folders=failures,
             deployers=deployers,
             documents=documents,
         )
@@ -190,7 +197,7 @@ class ManifestReader:
         """Return one warning that names the builds of the base without output; none if all ran."""
         names = [
             f"{failure.tool} {failure.folder}"
-            for failure in base.unrendered
+            for failure in base.unrendered_folders
             if failure.tool != FILE
         ]
         for rendering, name in builds:
@@ -198,15 +205,15 @@ class ManifestReader:
                 names.append(str(shown_name(self._repository, name)))
         if not names:
             return ()
-        all_were_tried = all(failure.why for failure in base.unrendered)
+        all_were_tried = all(failure.failure_reason for failure in base.unrendered_folders)
         verb = "cannot be" if all_were_tried else "was not"
         return (f"the base of {join_names(names)} {verb} rendered, so it counts as empty",)
 
     def _failures_of_base(self, cluster: ClusterBuilds) -> Iterator[Unrendered]:
         for part in cluster.parts:
-            old = part.rendered.old
-            if old and part.name in old.outputs:
-                problems = self._problems(old.builds[part.name], old.outputs[part.name])
+            old = part.rendered_root.old
+            if old and part.build_name in old.outputs:
+                problems = self._problems(old.builds[part.build_name], old.outputs[part.build_name])
                 yield from (problem for problem in problems if isinstance(problem, Unrendered))
 
     def _read_builds(
@@ -259,7 +266,7 @@ class ManifestReader:
         followed = _followed_declarations(builds)
         custom = tuple(
             resource
-            for resource in manifests.custom
+            for resource in manifests.custom_resources
             if not _is_followed(
                 resource.group, Name(resource.kind, resource.namespace, resource.name), followed
             )
@@ -269,15 +276,15 @@ class ManifestReader:
         }
         unread = [problem for problem in problems if isinstance(problem, SkippedInput)]
         unrendered = [problem for problem in problems if isinstance(problem, Unrendered)]
-        warnings = (*manifests.written.warnings, *dict.fromkeys(notes))
+        warnings = (*manifests.all_objects.warnings, *dict.fromkeys(notes))
         return replace(
             manifests,
-            custom=custom,
+            custom_resources=custom,
             rendered_gitops_objects=gitops_objects_of(builds, self._repository, self._namespace),
             deployers=deployers,
-            unread=(*manifests.unread, *unread),
-            unrendered=(*manifests.unrendered, *unrendered),
-            written=replace(manifests.written, warnings=warnings),
+            skipped_inputs=(*manifests.skipped_inputs, *unread),
+            unrendered_folders=(*manifests.unrendered_folders, *unrendered),
+            all_objects=replace(manifests.all_objects, warnings=warnings),
         )
 
     def _report_overwritten(
@@ -316,7 +323,9 @@ class ManifestReader:
             name = self._repository.display_path(path)
             is_named = path in self._repository.named_paths
             try:
-                document = Document(name, to_utf_8(file.content, name), discovered=not is_named)
+                document = Document(
+                    name, to_utf_8(file.content, name), is_from_folder_or_archive=not is_named
+                )
                 # Reading the file alone finds its error, which would otherwise end the whole check.
                 manifests_of([document], self._namespace, skip_others=self._skips_strays)
                 _require_separate_objects(document)
@@ -335,7 +344,7 @@ class ManifestReader:
         if isinstance(output.error, ParseError):
             source = self.with_shown_path(output.error.source)
         if output.error is None:
-            for gap in build.gaps:
+            for gap in build.omitted_parts:
                 place = self.with_shown_path(Source(gap.file, 1, 1)) if gap.file else source
                 yield SkippedInput(
                     f"part of {name.kind}", name.namespace, name.name, place, gap.why, gap.remedy
@@ -378,16 +387,16 @@ class ManifestReader:
         """Yield each rendered object that can be checked, and add the others to `problems`."""
         for build, item in items:
             source = self.with_shown_path(item.source or build.source)
-            # `doubt` says why the object may be deployed differently. If it `is_known`, it is
+            # `doubt` says why the object may be deployed differently. If it `is_checkable`, it is
             # checked in spite of that, and only a part of it is reported as not checked.
-            if item.doubt and (item.is_known or not item.is_declaration):
-                kind = f"part of {item.name.kind}" if item.is_known else item.name.kind
+            if item.doubt and (item.is_checkable or not item.is_declaration):
+                kind = f"part of {item.name.kind}" if item.is_checkable else item.name.kind
                 # Only a variable of Flux leaves a doubt about an object that is known.
-                remedy = _DEFINE_VARIABLE if item.is_known else RENDER_IT_YOURSELF
+                remedy = _DEFINE_VARIABLE if item.is_checkable else RENDER_IT_YOURSELF
                 name = item.name._replace(kind=kind)
                 problems.append(SkippedInput(*name, source, item.doubt, remedy))
             # An object such as a HelmRelease has a build of its own, which is checked in its place.
-            if item.is_declaration or not item.is_known:
+            if item.is_declaration or not item.is_checkable:
                 continue
             text = as_json(item.value)
             if "sops" in item.value:  # encrypted, which is worth a report only if it makes pods
@@ -431,7 +440,7 @@ def _broken_values(rendering: Rendering) -> Iterator[tuple[str, ParseError]]:
         if isinstance(build, HelmBuild) and has_only_defaults(build):
             for error in errors_in_values(build):
                 # A build that reads the file reports the error itself.
-                if not any(error.source.file in other.used for other in builds):
+                if not any(error.source.file in other.deployed_paths for other in builds):
                     yield error.source.file, error
 
 
@@ -486,9 +495,9 @@ def _deployer_name(build: Name) -> str:
 def _removed_kustomizations(cluster: ClusterBuilds) -> Iterator[ManifestKey]:
     """Yield the keys of the Flux Kustomizations that the change removes, if they had objects."""
     for part in cluster.parts:
-        old = part.rendered.old
-        name = part.name
-        is_removed = name.kind == "Kustomization" and name not in part.rendered.new.builds
+        old = part.rendered_root.old
+        name = part.build_name
+        is_removed = name.kind == "Kustomization" and name not in part.rendered_root.new.builds
         if is_removed and old and old.outputs.get(name, BuildOutput()).items:
             yield f"{name.kind}.{old.declarations[name].item.group}", name.namespace, name.name
 
@@ -504,7 +513,7 @@ def _with_deletion_rules(
     new_options = {
         _deployer_name(name): build.sync_options
         for part in cluster.parts
-        for name, build in part.rendered.new.builds.items()
+        for name, build in part.rendered_root.new.builds.items()
     }
 
     def with_rules(deployer: Deployer) -> Deployer:
@@ -520,12 +529,14 @@ def _with_deletion_rules(
 def _deployer(build: Build, item: Item) -> Deployer:
     """Describe the tool that deploys an object of a build, as far as the build shows it."""
     # A build of Flux is recognized by the label that Flux adds to its objects.
-    flux_tool = next((tool for tool in (FLUX_RELEASE, FLUX) if tool.mark in build.labels), None)
+    flux_tool = next(
+        (tool for tool in (FLUX_RELEASE, FLUX) if tool.tracking_key in build.labels), None
+    )
     return Deployer(
         _deployer_name(build.name),
         tool=ARGO_CD if build.name.kind == "Application" else flux_tool,
         has_waves=flux_tool is None,
-        is_server_side=FLUX.mark in build.labels,
+        is_server_side=FLUX.tracking_key in build.labels,
         creates_namespace=build.creates_namespace,
         kept_fields=tuple(field.path for field in build.kept_fields if field.applies_to(item)),
     )
@@ -536,7 +547,7 @@ def _is_partial_apply(item: Item) -> bool:
     option = ARGO_CD_SERVER_SIDE
     metadata = mapping_or_empty(item.value.get("metadata"))
     sync_options = mapping_or_empty(metadata.get("annotations")).get(option.key)
-    return option.word in option.syntax.words(str(sync_options))
+    return option.enabling_value in option.syntax.split_values(str(sync_options))
 
 
 def _split_message(message: str, file: str) -> tuple[int, str]:
@@ -554,8 +565,8 @@ def _invalid_output(error: KschedxError, source: Source) -> BuildOutput:
 
 
 def _unread_for_old_failure(failure: Unrendered) -> SkippedInput:
-    why = f"as in the base, {failure.why or 'it must be rendered first'}"
-    remedy = failure.hint or (_CORRECT_ERROR if failure.why else RENDER_IT_YOURSELF)
+    why = f"as in the base, {failure.failure_reason or 'it must be rendered first'}"
+    remedy = failure.hint or (_CORRECT_ERROR if failure.failure_reason else RENDER_IT_YOURSELF)
     return SkippedInput(failure.tool, "", failure.folder, failure.source, why, remedy)
 
 
@@ -565,12 +576,12 @@ def _objects_lost_in_new_gaps(part: Part) -> set[Name]:
     A gap is a piece that cannot be read, such as a remote resource. The objects may have moved
     there, so they must not count as deleted.
     """
-    new = part.rendered.new
-    old = part.rendered.old
-    name = part.name
+    new = part.rendered_root.new
+    old = part.rendered_root.old
+    name = part.build_name
     if old is None or name not in new.outputs or name not in old.outputs:
         return set()
-    if set(new.builds[name].gaps) <= set(old.builds[name].gaps):
+    if set(new.builds[name].omitted_parts) <= set(old.builds[name].omitted_parts):
         return set()
     before = {item.name for item in old.outputs[name].items}
     after = {item.name for item in new.outputs[name].items}

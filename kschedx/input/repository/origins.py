@@ -45,16 +45,16 @@ class FilePlace(Record):
     """The characters of a file in which a value is written."""
 
     file: str
-    start: int
+    start_offset: int
     end: int
     line: int
-    before: str
+    line_prefix: str
     """The text of the line, up to the value."""
 
     @property
     def key(self) -> str:
         """The name to the left of the value; empty for the item of a list."""
-        match = _KEY_BEFORE.search(self.before[-300:])
+        match = _KEY_BEFORE.search(self.line_prefix[-300:])
         return match[1] if match else ""
 
 
@@ -67,14 +67,14 @@ class RenderedObject(Record):
     @property
     def build_chain(self) -> list[Build]:
         """The object's own build, followed by the builds that it depends on, the nearest first."""
-        rendering = self.part.rendered.new
-        return [rendering.builds[name] for name in rendering.dependency_chain(self.part.name)]
+        rendering = self.part.rendered_root.new
+        return [rendering.builds[name] for name in rendering.dependency_chain(self.part.build_name)]
 
     @property
     def in_base(self) -> Item | None:
         """The same object as rendered from the base; None if there is none."""
-        old = self.part.rendered.old
-        items = old.outputs.get(self.part.name, BuildOutput()).items if old else ()
+        old = self.part.rendered_root.old
+        items = old.outputs.get(self.part.build_name, BuildOutput()).items if old else ()
         return next((item for item in items if item.name == self.item.name), None)
 
 
@@ -85,7 +85,9 @@ def find_rendered_object(cluster: ClusterBuilds, name: Name) -> RenderedObject |
     `generateName`.
     """
     for part in reversed(cluster.parts):
-        for item in reversed(part.rendered.new.outputs.get(part.name, BuildOutput()).items):
+        for item in reversed(
+            part.rendered_root.new.outputs.get(part.build_name, BuildOutput()).items
+        ):
             written = item.name
             is_generated = "name" not in item.value["metadata"]
             if is_generated:
@@ -119,15 +121,19 @@ class FieldTracer:
         Only the builds that are needed to discover other builds have run in the result.
         """
         tree = self.repository.edited_tree(edits)
-        return self.repository.start_rendering(self._renderer, subject.part.rendered.root, tree)
+        return self.repository.start_rendering(
+            self._renderer, subject.part.rendered_root.root, tree
+        )
 
     def rendered_value(self, subject: RenderedObject, address: Address, edits: FileEdits) -> Any:
         """Return a field of `subject` after `edits`; ABSENT if it is gone or the build fails."""
-        rendering = self.start_rendering(subject, edits) if edits else subject.part.rendered.new
+        rendering = (
+            self.start_rendering(subject, edits) if edits else subject.part.rendered_root.new
+        )
         needed_names = {build.name for build in subject.build_chain}
         while builds := [build for build in rendering.pending if build.name in needed_names]:
             rendering.run(builds)
-        items = rendering.outputs.get(subject.part.name, BuildOutput()).items
+        items = rendering.outputs.get(subject.part.build_name, BuildOutput()).items
         manifest = next((item.value for item in items if item.name == subject.item.name), None)
         return value_in(manifest, address)
 
@@ -171,9 +177,9 @@ class FieldTracer:
         """Write each probe value at its place, and return the field as it is then rendered."""
         texts = {place.file: self.file_text(place.file, edits) for place in probes.values()}
         # From the end of a file to its start, so that the remaining offsets stay valid.
-        for probe, place in sorted(probes.items(), key=lambda pair: -pair[1].start):
+        for probe, place in sorted(probes.items(), key=lambda pair: -pair[1].start_offset):
             text = texts[place.file]
-            texts[place.file] = text[: place.start] + probe + text[place.end :]
+            texts[place.file] = text[: place.start_offset] + probe + text[place.end :]
         changed = {file: text.encode(errors="surrogateescape") for file, text in texts.items()}
         return format_scalar(self.rendered_value(subject, address, {**edits, **changed}))
 
@@ -186,7 +192,9 @@ class FieldTracer:
         """
         pattern = re.compile(_BEFORE_VALUE + re.escape(value) + _AFTER_VALUE)
         places = []
-        for file in dict.fromkeys(path for build in subject.build_chain for path in build.origins):
+        for file in dict.fromkeys(
+            path for build in subject.build_chain for path in build.input_paths
+        ):
             if file.endswith((".md", ".txt")):
                 continue
             text = self.file_text(file, edits)
@@ -206,7 +214,7 @@ class FieldTracer:
         A line counts as new if its file now has it more often than in the base.
         """
         base = self.repository.base
-        line_text = (place.before + value).encode(errors="surrogateescape")
+        line_text = (place.line_prefix + value).encode(errors="surrogateescape")
         pattern = re.compile(re.escape(line_text) + _AFTER_VALUE.encode())
         with suppress(NotRenderedError):
             old_file = base.file(place.file) if base else None

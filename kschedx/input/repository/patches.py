@@ -106,7 +106,7 @@ class WantedChanges(Record):
         """Return the changes that are wanted in the object `name` of the build `part`."""
         changes: list[NewValue] = []
         for subject, operations in self.patches:
-            if (subject.part.name, subject.item.name) == (part, name):
+            if (subject.part.build_name, subject.item.name) == (part, name):
                 goal = with_json_patch(subject.item.value, operations)
                 changes += differences(subject.item.value, goal)
         return changes
@@ -131,7 +131,7 @@ class Patcher:
         """Return the file edits as they are after each object of `wish`; None as in `edits_for`."""
         stages = []
         for subject, _ in wish.patches:
-            for change in wish.changes_of(subject.part.name, subject.item.name):
+            for change in wish.changes_of(subject.part.build_name, subject.item.name):
                 extended_edits = self._add_edit_for(subject, change, wish, edits)
                 if extended_edits is None:
                     return None
@@ -197,8 +197,8 @@ class Patcher:
         if place is None:
             return
         text = self._origins.file_text(place.file, edits)
-        quote_length = 1 if place.before.endswith(("'", '"')) else 0
-        start = place.start - quote_length
+        quote_length = 1 if place.line_prefix.endswith(("'", '"')) else 0
+        start = place.start_offset - quote_length
         end = place.end + quote_length
         changed = text[:start] + format_with_same_quotes(text[start:end], value, text) + text[end:]
         if "\nsops:" not in text:  # the checksum of a SOPS file covers all its values
@@ -235,13 +235,13 @@ class Patcher:
         if isinstance(build, HelmBuild):
             yield from self._assignments_in_helm_values(subject, build, address, value, edits)
             return
-        for file in build.origins:
+        for file in build.input_paths:
             text = self._origins.file_text(file, edits)
             for manifest_address, manifest in _manifests_in(text, subject.item):
                 field, field_value = _translate_change(manifest, subject.item.value, address, value)
                 yield file, (*manifest_address, *field), field_value
         # The last resort is a new JSON patch at the end of the kustomization's `patches`.
-        if isinstance(build, KustomizeBuild) and (file := build.own_file):
+        if isinstance(build, KustomizeBuild) and (file := build.kustomization_path):
             patches = documents_of(self._origins.file_text(file, edits)).get(0, "patches")
             name = self._name_in_source_file(subject.item, edits)
             patch = {
@@ -288,7 +288,7 @@ class Patcher:
         self, subject: RenderedObject, build: HelmBuild, field: Address
     ) -> list[Address]:
         """Return the keys of the values that may set a field, the most likely first."""
-        given_values = build.given_values()
+        given_values = build.merged_values()
         item = subject.item
         defaults = _default_values(
             build.chart.files_with_dependencies(self._renderer.tools.downloads, given_values)
@@ -300,10 +300,10 @@ class Patcher:
         self, subject: RenderedObject, build: HelmBuild, key: Address, value: Any, edits: FileEdits
     ) -> Iterator[_Assignment]:
         """Yield the assignments that set a key in the chart's values of the highest precedence."""
-        declaration = subject.part.rendered.new.declarations.get(build.name)
+        declaration = subject.part.rendered_root.new.declarations.get(build.name)
         if declaration and build.values_field:
             # The values are a field of a declaration, which is a rendered object itself.
-            declaring_part = Part(subject.part.rendered, declaration.parent)
+            declaring_part = Part(subject.part.rendered_root, declaration.parent_build)
             declaring_object = RenderedObject(declaring_part, declaration.item)
             yield from self._assignments(
                 declaring_object, (*build.values_field, *key), value, edits
@@ -314,12 +314,14 @@ class Patcher:
     def _is_shared(self, file: str, build: Build, users: int) -> bool:
         """Return whether a file may affect more than the `users` clusters that need the change."""
         if isinstance(build, HelmBuild):
-            is_chart_file = any(each.origin == file for each in build.chart.files.values())
+            is_chart_file = any(each.repository_path == file for each in build.chart.files.values())
             if is_chart_file:
                 # A release that is declared, or has a values file, has a place for its own values.
                 # So the chart's files count as shared. Only a chart by itself has the kind CHART.
                 is_declared = build.name.kind != CHART
-                return is_declared or any(values_file.origin for values_file in build.values)
+                return is_declared or any(
+                    values_file.repository_path for values_file in build.values_files
+                )
         return len(self.overlays_reading(file)) > users
 
     def overlays_reading(self, file: str) -> list[str]:
@@ -336,7 +338,7 @@ class Patcher:
         for root in roots:
             if root.tool == KUSTOMIZATION:
                 for build in root.builds(tree, tree, tools, ChartOptions()):
-                    files_by_folder[root.folder] = set(build.origins)
+                    files_by_folder[root.folder] = set(build.input_paths)
         return files_by_folder
 
 
@@ -371,7 +373,7 @@ def _is_as_wanted(
     The objects in `wish.companions` may have the same change. And one line may set several
     fields, so the edit may also make other changes of the wish.
     """
-    subject_key = subject.part.name, subject.item.name
+    subject_key = subject.part.build_name, subject.item.name
     for key in {subject_key, *old, *new}:
         before = old.get(key)
         after = new.get(key)

@@ -110,7 +110,7 @@ def _paths_of_application_set(
 
     Each placeholder takes every value that any generator has for it, or else a wildcard.
     """
-    context = Context(tree, tools, find=lambda _: None, note=lambda _: None)
+    context = Context(tree, tools, find_rendered_object=lambda _: None, add_note=lambda _: None)
     expansion = Expansion(spec, context)
     parameter_sets = list(_possible_parameters(mappings_in_list(spec.get("generators")), expansion))
     template_spec = mapping_or_empty(value_at(spec, "template.spec"))
@@ -215,7 +215,9 @@ def watched_files(item: Item, tree: Tree, tools: BuildTools) -> dict[str, File]:
     """Return the files whose change affects `item`, a declaration that is not rendered."""
     # `unread_changes` gives the changed files that no kustomization reads. It gives None
     # if they are unknown: there is no base, or only a part of the repository is checked.
-    unread_changes = tools.unread_changes() if item.name.kind == "ApplicationSet" else None
+    unread_changes = (
+        tools.find_unread_changed_files() if item.name.kind == "ApplicationSet" else None
+    )
     if unread_changes is None:
         return referred_files(references_of(item, tree, tools), tree, tools)
     # The patterns of an ApplicationSet may match most of the repository. So it watches only the
@@ -233,7 +235,7 @@ def referred_files(patterns: Iterable[str], tree: Tree, tools: BuildTools) -> di
     for pattern in patterns:
         with suppress(NotRenderedError):
             for path in _expand_pattern(pattern, tree):
-                files |= {file.origin: file for file in _files_at(tree, path, tools)}
+                files |= {file.repository_path: file for file in _files_at(tree, path, tools)}
     return files
 
 
@@ -258,5 +260,5 @@ def _files_at(tree: Tree, path: str, tools: BuildTools) -> list[File]:
         return [file]
     if tree.file(join_in_tree(path, CHART_FILE)):
         return list(local_chart(tree, path).files.values())
-    included = files_of_kustomization(tree, path, tools.server)
+    included = files_of_kustomization(tree, path, tools.kube_version)
     return included or list(filter(None, map(tree.file, tree.files_below(path))))

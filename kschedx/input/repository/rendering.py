@@ -76,7 +76,7 @@ class Declaration(Record):
     """An object that stands for builds, such as a HelmRelease, with the builds that it needs."""
 
     item: Item
-    parent: Name
+    parent_build: Name
     """The build whose output contains `item`."""
     providers: tuple[Name, ...] = ()
     """The builds that produce the objects which `item` refers to, such as a ConfigMap of values."""
@@ -108,7 +108,7 @@ class Renderer:
     def _output(self, build: Build) -> BuildOutput:
         """Run one build."""
         try:
-            return BuildOutput(build.objects(self.tools.downloads))
+            return BuildOutput(build.render_as_deployed(self.tools.downloads))
         except NotRenderedError as error:
             return BuildOutput(error=error)
 
@@ -181,7 +181,7 @@ class Rendering:
             declaration = self.declarations.get(current)
             if declaration is None:
                 continue
-            for dependency in (declaration.parent, *declaration.providers):
+            for dependency in (declaration.parent_build, *declaration.providers):
                 if dependency not in chain and dependency in self.builds:
                     chain.append(dependency)
         return chain
@@ -229,16 +229,18 @@ class Rendering:
         A declaration that deploys its own folder appears again in the output of its own build.
         """
         name = new.item.name
-        parent = self.builds[new.parent]
+        parent = self.builds[new.parent_build]
         self.declaring_files.add((new.item.source or parent.source).file)
         first = self._waiting.get(name) or self.declarations.get(name)
         if first is None:
             self._waiting[name] = new
             return
         has_same_spec = first.item.spec == new.item.spec
-        is_same_manifest_again = first.parent != new.parent and first.item.source == new.item.source
+        is_same_manifest_again = (
+            first.parent_build != new.parent_build and first.item.source == new.item.source
+        )
         has_same_destination = (
-            self.builds.get(first.parent, parent).destination == parent.destination
+            self.builds.get(first.parent_build, parent).destination == parent.destination
         )
         if (has_same_spec or is_same_manifest_again) and has_same_destination:
             return
@@ -269,8 +271,8 @@ class Rendering:
             for build in builds:
                 self.builds[build.name] = build
                 self.declarations[build.name] = replace(declaration, providers=tuple(providers))
-                if self._deploys_root(build, declaration.parent):
-                    self._replace_root(declaration.parent, build.name)
+                if self._deploys_root(build, declaration.parent_build):
+                    self._replace_root(declaration.parent_build, build.name)
                     return self._resolve_declarations()
         return list(missing)
 
@@ -283,7 +285,7 @@ class Rendering:
         NotYetError if the declaration refers to an object that has not been rendered yet.
         """
         item = declaration.item
-        parent = self.builds.get(declaration.parent)
+        parent = self.builds.get(declaration.parent_build)
         source = item.source or (parent.source if parent else Source(""))
         tools = self._renderer.tools
         notes: list[str] = []
@@ -319,7 +321,7 @@ class Rendering:
             remedy = "name only the files and folders of its own cluster"
             raise OutOfReachError(f"another {name.kind} has the same name", remedy)
         require_known_fields(name.kind, item.spec)
-        if not item.is_known:  # the declaration itself depends on a value that is unknown
+        if not item.is_checkable:  # the declaration itself depends on a value that is unknown
             raise OutOfReachError(item.doubt)
 
     def _deploys_root(self, build: Build, parent: Name) -> bool:
@@ -331,7 +333,7 @@ class Rendering:
         is_declared = parent in self.declarations
         if is_declared or self._replaced_root or not isinstance(root, KustomizeBuild):
             return False
-        return bool(root.own_file) and root.own_file in build.origins
+        return bool(root.kustomization_path) and root.kustomization_path in build.input_paths
 
     def _replace_root(self, root: Name, successor: Name) -> None:
         """Drop the output of `root` and all that it has declared, except for `successor`.

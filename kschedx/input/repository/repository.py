@@ -129,7 +129,7 @@ def _differs(name: Name, new: Rendering, old: Rendering) -> bool:
         return isinstance(output.error, SetupError) and build.may_declare_builds
     # The input differs. Equal objects prove nothing if the build fails, is rendered without some
     # piece (a gap), or has plain files, of which the invalid ones give no objects.
-    if output.error or build.gaps or isinstance(build, PlainFiles):
+    if output.error or build.omitted_parts or isinstance(build, PlainFiles):
         return True
     return [item.value for item in output.items] != [item.value for item in old_output.items]
 
@@ -307,7 +307,7 @@ class Repository:
             local_sources,
         )
         unread_changes = cache(lambda: self._unread_changes(tools))
-        return Renderer(replace(tools, unread_changes=unread_changes), find_flux_source)
+        return Renderer(replace(tools, find_unread_changed_files=unread_changes), find_flux_source)
 
     def start_rendering(self, renderer: Renderer, root: Root, tree: Tree) -> Rendering:
         """Start to render a root in `tree`. Only the builds that lead to other builds are run."""
@@ -332,11 +332,12 @@ class Repository:
 
     def _is_as_in_base(self, build: Build) -> bool:
         """Return whether `build` is a kustomization whose files are all local and unchanged."""
-        # With a `refusal`, an error from collecting its files, the list of files may be incomplete.
-        if not isinstance(build, KustomizeBuild) or build.refusal or build.charts:
+        # With a `collection_error`, an error from collecting its files, the list of files may be incomplete.
+        if not isinstance(build, KustomizeBuild) or build.collection_error or build.charts:
             return False
         return all(
-            file.origin and not self._has_changed(path) for path, file in build.files.items()
+            file.repository_path and not self._has_changed(path)
+            for path, file in build.files.items()
         )
 
     def edited_tree(self, edits: Mapping[str, bytes]) -> Tree:
@@ -394,7 +395,7 @@ class Repository:
         old = self.start_rendering(renderer, root, self.base)
         # A changed file that no root reads may be deployed by an ApplicationSet that is not known
         # yet. `unread_changes` lists such files, or returns None if they are unknown.
-        may_have_unread_changes = renderer.tools.unread_changes() != []
+        may_have_unread_changes = renderer.tools.find_unread_changed_files() != []
         if may_have_unread_changes:
             for version in (new, old):
                 version.run([build for build in version.pending if build.may_have_application_sets])
@@ -433,7 +434,7 @@ class Repository:
             return None
         roots = (root for root in self.roots if root.tool not in (FOLDER, CHART))
         builds = (build for root in roots for build in self._builds(root, self.tree, tools))
-        read = {path for build in builds for path in build.origins}
+        read = {path for build in builds for path in build.input_paths}
         return [path for path in self._input_files if path not in read and self._has_changed(path)]
 
     def _has_changed(self, path: str) -> bool:
@@ -455,7 +456,7 @@ class Repository:
                 accounted_for.update(rendered.root.files)
             accounted_for.update(rendered.new.declaring_files)
             for build in rendered.new.builds.values():
-                accounted_for.update(build.used)
+                accounted_for.update(build.deployed_paths)
         tool_by_path = self.markers | dict.fromkeys(self.files_with_declarations, FILE)
         for path, tool in tool_by_path.items():
             if path not in accounted_for and not self.is_excluded(path):
@@ -527,7 +528,7 @@ def _used_files(rendering: Rendering) -> set[str]:
         path
         for name, build in rendering.builds.items()
         if name.kind not in (CHART, FOLDER)
-        for path in build.used
+        for path in build.deployed_paths
     }
 
 

@@ -120,7 +120,7 @@ class Root(Record):
             ):
                 _, content = kustomization
                 collector = KustomizeCollector(
-                    tools.downloads, tools.server, absent=tools.absent_files
+                    tools.downloads, tools.kube_version, absent=tools.absent_files
                 )
                 return [collector.build(tree, self.folder, content, name, source)]
         except NotRenderedError as error:
@@ -165,16 +165,19 @@ class Root(Record):
         chart_yaml = first_mapping(tree.file(self.files[0]), self.files[0])
         chart_name = text_at(chart_yaml, "name")
         release = options.release or re.sub(r"[^a-z0-9.]", "-", chart_name.lower()).strip("-.")
-        # A file with an `origin` is in the repository, so it is read from this version.
-        values = (tree.file(file.origin) if file.origin else file for file in options.values)
+        # A file with an `repository_path` is in the repository, so it is read from this version.
+        values = (
+            tree.file(file.repository_path) if file.repository_path else file
+            for file in options.values
+        )
         return HelmBuild(
             name=Name(CHART, "", self.folder),
             source=Source(self.files[0], 1, 1),
             chart=local_chart(tree, self.folder),
-            release=release or "release-name",
+            release_name=release or "release-name",
             namespace=tools.namespace,
-            server=tools.server,
-            values=list(filter(None, values)),
+            kube_version=tools.kube_version,
+            values_files=list(filter(None, values)),
             options=[f"--set={setting}" for setting in options.settings],
             # Any value of --set may be a secret, so it is masked in helm's error messages.
             secrets=frozenset(re.findall(r"=([^,]*)", ",".join(options.settings))),
@@ -190,7 +193,7 @@ class Root(Record):
             by_folder.setdefault(parent_folder(path), []).append(path)
         for folder, paths in by_folder.items():
             # An older version also has the manifests that have been deleted since.
-            deleted = sorted(set(tree.names(folder)).difference(head.names(folder)))
+            deleted = sorted(set(tree.entry_names(folder)).difference(head.entry_names(folder)))
             paths += (
                 join_in_tree(folder, each) for each in deleted if each.endswith(MANIFEST_SUFFIXES)
             )

@@ -83,7 +83,7 @@ class UnchangedBuilds(Record, dict=True):
             for item in output.items:
                 if (
                     item.name.kind in kinds
-                    and item.is_known
+                    and item.is_checkable
                     and self._namespace_of(item) in namespaces
                 ):
                     yield build, item
@@ -109,8 +109,10 @@ class UnchangedBuilds(Record, dict=True):
         """The cluster's builds that the change does not touch; none if it affects no namespace."""
         if not self._affected_namespaces:
             return ()
-        rendered = self.cluster.parts[0].rendered  # all parts come from the same outermost folder
-        touched = {part.name for part in self.cluster.parts}
+        rendered = self.cluster.parts[
+            0
+        ].rendered_root  # all parts come from the same outermost folder
+        touched = {part.build_name for part in self.cluster.parts}
         builds = (build for name, build in rendered.new.builds.items() if name not in touched)
         return [build for build in builds if build.destination == self.cluster.destination]
 
@@ -125,7 +127,7 @@ class UnchangedBuilds(Record, dict=True):
         """The ConfigMaps and claims that the change's pods refer to, but that the change lacks."""
         names = set()
         for item in self.new.items:
-            requirements = requirements_of(item, self.new.written) or ()
+            requirements = requirements_of(item, self.new.all_objects) or ()
             claims = _claim_names_of(item) if isinstance(item, PodOwner) else ()
             names |= {
                 Name(required.kind, item.namespace, required.name)

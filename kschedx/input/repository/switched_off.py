@@ -118,7 +118,7 @@ class _Template(Record):
         for name in reversed(subcharts):
             defaults = {name: defaults}
         outer_defaults = first_mapping(files.get(VALUES_FILE), VALUES_FILE)
-        values = merge_values((defaults, outer_defaults, self.build.given_values()))
+        values = merge_values((defaults, outer_defaults, self.build.merged_values()))
         conditions = b" ".join(
             block.condition for block in _blocks_around(self.file.content, offset)
         )
@@ -146,7 +146,7 @@ def switched_off_templates(
     uses: dict[str, list[_Template]] = {}
     for root in roots:
         for template in _rendered_templates(root.new):
-            uses.setdefault(template.file.origin, []).append(template)
+            uses.setdefault(template.file.repository_path, []).append(template)
     if not uses:
         return
     probed = 0
@@ -176,7 +176,7 @@ def _rendered_templates(rendering: Rendering) -> Iterator[_Template]:
         build = rendering.builds.get(name)
         if isinstance(build, HelmBuild) and not output.error:
             for path, file in build.chart.files.items():
-                if file.origin and _TEMPLATE.fullmatch(path):
+                if file.repository_path and _TEMPLATE.fullmatch(path):
                     yield _Template(build, path)
 
 
@@ -225,7 +225,7 @@ def _untested(template: _Template, offset: int, limit: str) -> SwitchedOffTempla
     """Return the report on a changed line for which `limit` has left no probe."""
     why = f"these values may switch off a changed line, and {limit}"
     remedy = "check a smaller change, or fewer releases at once"
-    return SwitchedOffTemplate(template.file.origin, template.line_at(offset), why, remedy)
+    return SwitchedOffTemplate(template.file.repository_path, template.line_at(offset), why, remedy)
 
 
 def _describe(
@@ -243,7 +243,7 @@ def _describe(
         else "--values FILE that switches it on"
     )
     remedy = f"name only its chart, with {option}"
-    return SwitchedOffTemplate(template.file.origin, template.line_at(offset), why, remedy)
+    return SwitchedOffTemplate(template.file.repository_path, template.line_at(offset), why, remedy)
 
 
 def _switches_that_reach(template: _Template, offset: int, renderer: Renderer) -> list[_Switch]:

@@ -34,7 +34,7 @@ class File(Record):
     """The content of a file, and where a person would edit it."""
 
     content: bytes
-    origin: str = ""
+    repository_path: str = ""
     """The real path in the repository; empty if the file is downloaded or generated."""
 
 
@@ -91,7 +91,7 @@ class Tree:
     def is_folder(self, path: str) -> bool:
         return self._entry_at(path) is TreeEntry.FOLDER
 
-    def names(self, folder: str) -> list[str]:
+    def entry_names(self, folder: str) -> list[str]:
         """Return the sorted names in a folder; none if it is not a folder."""
         real, entry = self._resolve(folder)
         return sorted(self.entries(real)) if entry is TreeEntry.FOLDER else []
@@ -109,7 +109,7 @@ class Tree:
         while waiting:
             current = waiting.pop()
             folders = []
-            for name in self.names(current):
+            for name in self.entry_names(current):
                 count += 1
                 if count > MAX_FILES:
                     raise RenderError(f"it has more than {MAX_FILES:,} files")
@@ -128,7 +128,7 @@ class Tree:
             if not has_wildcard(segment):
                 paths = [join_in_tree(path, segment) for path in paths]
                 continue
-            children = ((path, name) for path in paths for name in self.names(path))
+            children = ((path, name) for path in paths for name in self.entry_names(path))
             paths = [join_in_tree(path, name) for path, name in children if matches(name, segment)]
             if len(paths) > MAX_FILES:
                 raise RenderError(f"a pattern matches more than {MAX_FILES:,} files")

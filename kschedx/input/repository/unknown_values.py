@@ -60,11 +60,11 @@ def errors_in_values(build: HelmBuild) -> Iterator[ParseError]:
         if _PLACEHOLDER.search(file.content) or is_encrypted(file.content):
             continue
         try:
-            parse_documents(file.content, file.origin)
+            parse_documents(file.content, file.repository_path)
         except RenderError as error:
             match = re.search(r", line (\d+)", str(error))
             line = int(match[1]) if match else 1
-            yield ParseError(str(error), Source(file.origin, line, 1))
+            yield ParseError(str(error), Source(file.repository_path, line, 1))
 
 
 def has_only_defaults(build: Build | None) -> bool:
@@ -76,7 +76,7 @@ def has_only_defaults(build: Build | None) -> bool:
     return (
         isinstance(build, HelmBuild)
         and build.name.kind == CHART
-        and not (build.values or build.options)
+        and not (build.values_files or build.options)
     )
 
 
@@ -95,7 +95,7 @@ def values_files_near(chart_folder: str, tree: Tree) -> list[str]:
     The chart's own values.yaml is left out.
     """
     folders = chart_folder, join_in_tree(chart_folder, "values"), parent_folder(chart_folder)
-    paths = (join_in_tree(folder, name) for folder in folders for name in tree.names(folder))
+    paths = (join_in_tree(folder, name) for folder in folders for name in tree.entry_names(folder))
     defaults = join_in_tree(chart_folder, VALUES_FILE)
     return [
         path for path in dict.fromkeys(paths) if _NAMED_AS_VALUES.search(path) and path != defaults
@@ -110,7 +110,7 @@ def with_one_empty_default_filled(build: Build) -> Iterator[HelmBuild]:
     if isinstance(build, HelmBuild) and has_only_defaults(build):
         defaults = first_mapping(build.chart.files.get(VALUES_FILE), VALUES_FILE)
         for values in islice(_overrides_of_empty_values(defaults), _MAX_BLANKS):
-            yield replace(build, values=[File(as_json(values))]).with_files()
+            yield replace(build, values_files=[File(as_json(values))]).with_files()
 
 
 def _overrides_of_empty_values(value: Any) -> Iterator[Any]:

@@ -156,7 +156,7 @@ class Workstation:
     def file(self, path: str) -> File:
         """Return the values file at a path or a URL."""
         if "://" in path:
-            return File(self.downloads.file(path))
+            return File(self.downloads.fetch_file(path))
         tree, name = _locate_in_tree(path)
         file = tree.file(name)
         if file is None:
@@ -178,10 +178,10 @@ class Workstation:
         build = KustomizeCollector(self.downloads, server).build(
             tree, folder, content, name, source
         )
-        if build.gaps:  # some of its input, such as a remote resource, could not be read
-            raise build.gaps[0].error
+        if build.omitted_parts:  # some of its input, such as a remote resource, could not be read
+            raise build.omitted_parts[0].error
         with cleanup_on_signals():
-            return [item.value for item in build.objects(self.downloads)]
+            return [item.value for item in build.render_as_deployed(self.downloads)]
 
 
 def _locate_in_tree(path: str) -> tuple[Tree, str]:

@@ -368,7 +368,7 @@ class PodSpec(Struct, frozen=True):
         return self.affinity.node_affinity if self.affinity else None
 
     @property
-    def required_nodes(self) -> NodeSelector | None:
+    def required_node_affinity(self) -> NodeSelector | None:
         """The required part of the node affinity."""
         return self.node_affinity.required if self.node_affinity else None
 

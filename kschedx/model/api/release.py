@@ -60,7 +60,7 @@ class Release(Record):
             if self.minor not in replayed_minors and self.enabled(gate)
         ]
 
-    def since(self, minor: int, patch: int = 0) -> bool:
+    def is_at_least(self, minor: int, patch: int = 0) -> bool:
         """Return whether this release is 1.<minor>.<patch> or newer."""
         known_patch = math.inf if self.patch is None else self.patch
         return (self.minor, known_patch) >= (minor, patch)

@@ -2,7 +2,7 @@
 
 kschedx imitates the API server when it checks and applies a manifest, so it has to know every
 field, and not only those that affect scheduling. `schema_of` returns the type of a whole object,
-from which `Schema.of` and `Schema.item` lead to the types of its parts.
+from which `Schema.field_schema` and `Schema.item_schema` lead to the types of its parts.
 
 The data is in `api_fields.tsv`, which has the fields of all supported releases. `python -m
 tests.judges.api_fields` generates that table from the API's OpenAPI schemas. `gitops_fields.tsv`
@@ -57,7 +57,7 @@ class Schema(Record, dict=True):
         return fields
 
     @cached_property
-    def item(self) -> Schema:
+    def item_schema(self) -> Schema:
         """The type of the values in a list or a map."""
         if not (self.is_list or self.is_map):
             return ANY
@@ -65,9 +65,9 @@ class Schema(Record, dict=True):
         # retainKeys is declared on a list, but it applies to each of the items.
         return replace(_parse_schema(item_type), options=self.options & {"retainKeys"})
 
-    def of(self, key: str) -> Schema:
+    def field_schema(self, key: str) -> Schema:
         """Return the type of a field, or of a value in a map."""
-        return self.item if self.is_map else self.fields.get(key, ANY)
+        return self.item_schema if self.is_map else self.fields.get(key, ANY)
 
     def merges_items(self, *, client_side: bool) -> bool:
         """Return whether this is a list that an apply merges item by item, and does not replace.

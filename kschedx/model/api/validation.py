@@ -116,7 +116,7 @@ class InvalidField(Record):
         return cls(field, IMMUTABLE, RECREATE_ADVICE, needs_recreation=True)
 
     @classmethod
-    def changed(
+    def of_immutable_change(
         cls, path: tuple[str, ...], old: Any, new: Any, remedy: RefusalAdvice | None = None
     ) -> Self:
         """Return the refusal of a change to the immutable value at `path`. None means unset.

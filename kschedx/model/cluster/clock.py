@@ -96,11 +96,11 @@ class Timing(Record):
 
     stop_seconds: Seconds | None = None
     """Seconds from deleting a pod until its containers stop; None for its whole grace period."""
-    gone_seconds: Seconds = 1
+    removal_seconds: Seconds = 1
     """Seconds from the stop of a pod's containers until the pod object is removed."""
     start_seconds: Seconds = 10
     """Seconds from binding a pod to a node until the pod is Ready."""
-    still_seconds: Seconds | None = None
+    idle_limit_seconds: Seconds | None = None
     """Seconds without a change after which the simulation ends; None to run all events."""
 
     @property
@@ -142,7 +142,7 @@ class Calendar(Record):
 
     start: datetime
     """The moment that is second 0."""
-    known: bool
+    has_known_start: bool
     """Whether the snapshot records when it was taken. If not, `start` is an estimate."""
 
     @classmethod
@@ -155,7 +155,7 @@ class Calendar(Record):
         try:
             return cls(datetime.fromisoformat(start), snapshot.taken_at is not None)
         except ValueError:
-            return cls(datetime.fromisoformat(_FALLBACK_START), known=False)
+            return cls(datetime.fromisoformat(_FALLBACK_START), has_known_start=False)
 
     def timestamp(self, now: Seconds) -> str:
         """Convert seconds since the start to a timestamp such as "2026-01-31T23:59:59Z"."""
@@ -184,7 +184,7 @@ def age_of(timestamp: str | None, calendar: Calendar) -> int | None:
     that is only an estimate, because that proves the estimate wrong.
     """
     seconds = calendar.seconds_from_start(timestamp or None)
-    if seconds is None or (seconds > 0 and not calendar.known):
+    if seconds is None or (seconds > 0 and not calendar.has_known_start):
         return None
     return max(0, -seconds)
 
@@ -206,7 +206,7 @@ def calendar_at_latest_time(snapshot: Snapshot) -> Calendar:
     renewals = (lease.spec.renew_time for lease in snapshot.all(Lease).values())
     times = (_latest_pod_timestamp(snapshot.all(Pod)), *heartbeats, *event_times, *renewals)
     latest = max(filter(None, times), default=_FALLBACK_START)
-    return replace(Calendar.of(replace(snapshot, taken_at=latest)), known=False)
+    return replace(Calendar.of(replace(snapshot, taken_at=latest)), has_known_start=False)
 
 
 @lru_cache(maxsize=65536)

@@ -28,25 +28,25 @@ class KnownActor(Record):
     """
     name: str = ""
     """The program's name in a sentence, such as "the Cilium agent"."""
-    pods: str = ""
+    workload_name_pattern: str = ""
     """A regular expression for the names and the app labels of the program's workloads."""
     excluded_pods: str = ""
-    """A regular expression for workloads that `pods` matches too, but that are other programs."""
+    """A regular expression for workloads that `workload_name_pattern` matches too, but that are other programs."""
     per_node: bool = True
     """Whether the program has a pod on each node that it serves, unlike a central controller."""
     may_be_hidden: bool = False
     """Whether a managed cluster may run the program where users cannot see its pods."""
-    lease: str = ""
+    lease_name: str = ""
     """The name of the Lease with which its pods elect their leader."""
     components: tuple[str, ...] = ()
     """The source components that the program's events name."""
     is_part_of_kubernetes: bool = False
     """Whether the program is a part of Kubernetes, whose Leases are usually in kube-system."""
-    remover: str = ""
+    taint_remover: str = ""
     """The name of the program that removes the startup taint, if this one does not do so itself."""
     hardware_labels: tuple[str, ...] = ()
     """The node labels which show that the hardware for a resource is present."""
-    check: str = ""
+    check_advice: str = ""
     """A note for the user on what to check or to install if the program provides nothing.
 
     For a resource whose provider is not `per_node`, it is shown as the action to take.
@@ -59,7 +59,10 @@ class KnownActor(Record):
 
         If so, a request for a resource of one entry may have meant a resource of the other.
         """
-        return (self.pods, self.limit) == (other.pods, other.limit)
+        return (self.workload_name_pattern, self.limit) == (
+            other.workload_name_pattern,
+            other.limit,
+        )
 
 
 _controller: Final = partial(KnownActor, per_node=False, may_be_hidden=True)
@@ -67,7 +70,7 @@ _controller: Final = partial(KnownActor, per_node=False, may_be_hidden=True)
 _nvidia: Final = partial(
     KnownActor,
     name="NVIDIA's device plugin",
-    pods=r"nvidia.*device-plugin|^nvdp",
+    workload_name_pattern=r"nvidia.*device-plugin|^nvdp",
     excluded_pods="feature-discovery|mps-control",
     hardware_labels=(
         "nvidia.com/gpu.present",
@@ -80,17 +83,17 @@ _KARPENTER: Final = _controller(
     ("Karpenter", "karpenter.sh/unregistered"),
     "Karpenter",
     r"\bkarpenter\b",
-    lease="karpenter-leader-election",
+    lease_name="karpenter-leader-election",
     components=KARPENTER_COMPONENTS,
 )
-# The positional arguments of each entry are `provides`, `name` and `pods`.
+# The positional arguments of each entry are `provides`, `name` and `workload_name_pattern`.
 KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
     "decision": (  # a scheduler's decision about the pod
         _controller(
             (DEFAULT_NAME,),
             "kube-scheduler",
             r"^(openshift-)?kube-scheduler\b(?!-guard|-operator)",
-            lease="kube-scheduler",
+            lease_name="kube-scheduler",
             is_part_of_kubernetes=True,
         ),
     ),
@@ -99,7 +102,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             ("kube-controller-manager",),
             "kube-controller-manager",
             r"^kube-controller-manager\b(?!-guard|-operator)",
-            lease="kube-controller-manager",
+            lease_name="kube-controller-manager",
             is_part_of_kubernetes=True,
         ),
     ),
@@ -108,7 +111,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             ("Kueue",),
             "Kueue",
             r"\bkueue\b(?!-(operator|kueueviz|populator))",
-            lease="c1f6bfd2.kueue.x-k8s.io",
+            lease_name="c1f6bfd2.kueue.x-k8s.io",
         ),
     ),
     "node": (
@@ -117,31 +120,39 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             ("Cluster Autoscaler",),
             "Cluster Autoscaler",
             r"cluster-autoscaler\b(?!-operator)",
-            lease="cluster-autoscaler",
+            lease_name="cluster-autoscaler",
             components=("cluster-autoscaler",),
             is_part_of_kubernetes=True,
         ),
     ),
     "volume": (
-        KnownActor(("docker.io/hostpath", "k8s.io/minikube-hostpath"), pods="storage-provisioner"),
+        KnownActor(
+            ("docker.io/hostpath", "k8s.io/minikube-hostpath"),
+            workload_name_pattern="storage-provisioner",
+        ),
         KnownActor(
             ("fuseim.pri/ifs", "k8s-sigs.io/nfs-subdir-external-provisioner"),
-            pods="nfs-client-provisioner|nfs-subdir",
+            workload_name_pattern="nfs-client-provisioner|nfs-subdir",
         ),
-        KnownActor(("microk8s.io/hostpath",), pods="hostpath-provisioner"),
-        KnownActor(("openebs.io/local",), pods="localpv-provisioner"),
-        KnownActor(("rancher.io/local-path",), pods="local-path-provisioner"),
-        KnownActor(("ebs.csi.aws.com",), check="on EKS, it is the add-on aws-ebs-csi-driver"),
-        KnownActor(("efs.csi.aws.com",), check="on EKS, it is the add-on aws-efs-csi-driver"),
+        KnownActor(("microk8s.io/hostpath",), workload_name_pattern="hostpath-provisioner"),
+        KnownActor(("openebs.io/local",), workload_name_pattern="localpv-provisioner"),
+        KnownActor(("rancher.io/local-path",), workload_name_pattern="local-path-provisioner"),
         KnownActor(
-            ("pd.csi.storage.gke.io",), check="on GKE, it is the add-on GcePersistentDiskCsiDriver"
+            ("ebs.csi.aws.com",), check_advice="on EKS, it is the add-on aws-ebs-csi-driver"
+        ),
+        KnownActor(
+            ("efs.csi.aws.com",), check_advice="on EKS, it is the add-on aws-efs-csi-driver"
+        ),
+        KnownActor(
+            ("pd.csi.storage.gke.io",),
+            check_advice="on GKE, it is the add-on GcePersistentDiskCsiDriver",
         ),
         KnownActor(
             ("filestore.csi.storage.gke.io",),
-            check="on GKE, it is the add-on GcpFilestoreCsiDriver",
+            check_advice="on GKE, it is the add-on GcpFilestoreCsiDriver",
         ),
     ),
-    "attachment": (KnownActor(("driver.longhorn.io",), pods="^csi-attacher$"),),
+    "attachment": (KnownActor(("driver.longhorn.io",), workload_name_pattern="^csi-attacher$"),),
     "network": (
         KnownActor(
             ("",),  # the empty prefix matches a need of any name
@@ -155,7 +166,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             ("node.cilium.io/agent-not-ready",),
             "the Cilium agent",
             "cilium|anetd",
-            remover="cilium-operator",
+            taint_remover="cilium-operator",
         ),
         KnownActor(("ebs.csi.aws.com/agent-not-ready",), "the EBS CSI driver", "ebs-csi"),
         KnownActor(("efs.csi.aws.com/agent-not-ready",), "the EFS CSI driver", "efs-csi"),
@@ -164,47 +175,49 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             ("disk.csi.azure.com/agent-not-ready",), "the Azure Disk CSI driver", "azuredisk"
         ),
         KnownActor(
-            ("cni.istio.io/not-ready",), "the Istio CNI agent", "istio-cni", remover="istiod"
+            ("cni.istio.io/not-ready",), "the Istio CNI agent", "istio-cni", taint_remover="istiod"
         ),
         _controller(
             (UNINITIALIZED,),
             "the cloud controller manager",
             "cloud-controller|cloud-provider",
-            check="without one, kubelets must not run with --cloud-provider=external",
+            check_advice="without one, kubelets must not run with --cloud-provider=external",
         ),
         _controller(("node.cluster.x-k8s.io/uninitialized",), "Cluster API", "capi-controller"),
         _KARPENTER,
     ),
     "resource": (
         _nvidia(
-            ("nvidia.com/mig-",), check="it only publishes MIG devices with the MIG strategy mixed"
+            ("nvidia.com/mig-",),
+            check_advice="it only publishes MIG devices with the MIG strategy mixed",
         ),
         _nvidia(
-            ("nvidia.com/",), check="it needs the NVIDIA driver and container runtime on the node"
+            ("nvidia.com/",),
+            check_advice="it needs the NVIDIA driver and container runtime on the node",
         ),
         KnownActor(
             ("amd.com/gpu",),
             "AMD's device plugin",
             "amd.*device-plugin",
             hardware_labels=("feature.node.kubernetes.io/amd-gpu",),
-            check="it needs the amdgpu driver on the node",
+            check_advice="it needs the amdgpu driver on the node",
         ),
         KnownActor(
             ("aws.amazon.com/neuron",),
             "the Neuron device plugin",
             "neuron-device-plugin",
-            check="it needs an Inferentia or Trainium instance type",
+            check_advice="it needs an Inferentia or Trainium instance type",
         ),
         KnownActor(
             ("vpc.amazonaws.com/efa",),
             "the EFA device plugin",
             "efa.*device-plugin",
-            check="it needs a node that was launched with an EFA interface",
+            check_advice="it needs a node that was launched with an EFA interface",
         ),
         _controller(
             ("vpc.amazonaws.com/pod-eni",),
             "the control plane of EKS",
-            check="Check that DaemonSet aws-node has ENABLE_POD_ENI=true, and use no t types",
+            check_advice="Check that DaemonSet aws-node has ENABLE_POD_ENI=true, and use no t types",
             limit=(
                 "Each pod with a security group takes one, "
                 "and the instance type fixes their number."
@@ -213,7 +226,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
         _controller(
             ("vpc.amazonaws.com/PrivateIPv4Address",),
             "the control plane of EKS",
-            check=(
+            check_advice=(
                 "Set enable-windows-ipam in ConfigMap amazon-vpc-cni, and check the cluster's role"
             ),
             limit="Each Windows pod takes one, and the instance type fixes their number.",
@@ -222,13 +235,13 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             ("devices.kubevirt.io/",),
             "KubeVirt's virt-handler",
             "^virt-handler",
-            check="without /dev/kvm, turn on nested virtualization or set useEmulation",
+            check_advice="without /dev/kvm, turn on nested virtualization or set useEmulation",
         ),
         KnownActor(
             ("intel.com/", "openshift.io/"),
             "the SR-IOV device plugin",
             "sriov.*plugin",
-            check="check that a virtual function matches the plugin's selectors",
+            check_advice="check that a virtual function matches the plugin's selectors",
         ),
     ),
 }

@@ -227,19 +227,19 @@ class PoolKind(Record):
     cloud: Cloud
     label: str
     """The node label whose value is `{pool}`; empty if the commands name `{group}` instead."""
-    resize: str
+    resize_command: str
     """The command that sets the size of a pool without an autoscaler."""
-    maximum: str
+    set_maximum_command: str
     """The command that sets the maximum size of an autoscaled pool."""
-    minimum: tuple[str, ...]
+    set_minimum_commands: tuple[str, ...]
     """The commands that set the minimum and the maximum size, and grow the pool to that minimum."""
-    create: str = ""
+    create_command: str = ""
     """The command that creates a new pool."""
     with_maximum: str = ""
-    """The text to append to `resize` if the new size is above the group's maximum."""
+    """The text to append to `resize_command` if the new size is above the group's maximum."""
     note: str = ""
     """A note for the user that goes with each of these commands."""
-    sizes: str = ""
+    show_sizes_command: str = ""
     """The command that shows the present size, if a pool's nodes may be in several groups."""
 
 
@@ -268,11 +268,13 @@ _AKS_AUTOSCALE: Final = (
 EKS: Final = PoolKind(
     cloud=AWS,
     label="eks.amazonaws.com/nodegroup",
-    resize=f"{_EKS_SCALE} desiredSize={{size}}",
-    maximum=f"{_EKS_SCALE} maxSize={{maximum}}",
+    resize_command=f"{_EKS_SCALE} desiredSize={{size}}",
+    set_maximum_command=f"{_EKS_SCALE} maxSize={{maximum}}",
     # EKS refuses a minimum above the desired size.
-    minimum=(f"{_EKS_SCALE} minSize={{minimum}},maxSize={{maximum}},desiredSize={{size}}",),
-    create=f"aws eks create-nodegroup {_AWS_OPTIONS} --cluster-name {{cluster_name}} "
+    set_minimum_commands=(
+        f"{_EKS_SCALE} minSize={{minimum}},maxSize={{maximum}},desiredSize={{size}}",
+    ),
+    create_command=f"aws eks create-nodegroup {_AWS_OPTIONS} --cluster-name {{cluster_name}} "
     "--nodegroup-name {new_pool} --node-role {node_role_arn} --subnets {subnet_id} "
     "--instance-types {machine_type} --labels {labels} --taints {eks_taints} "
     "--scaling-config minSize={size},maxSize={most},desiredSize={size}",
@@ -309,20 +311,23 @@ DRIVER_ADD_ONS: Final = {
 AUTO_SCALING_GROUP: Final = PoolKind(
     cloud=AWS,
     label="",
-    resize=f"{_ASG_UPDATE} --desired-capacity {{size}}",
-    maximum=f"{_ASG_UPDATE} --max-size {{maximum}}",
+    resize_command=f"{_ASG_UPDATE} --desired-capacity {{size}}",
+    set_maximum_command=f"{_ASG_UPDATE} --max-size {{maximum}}",
     # A higher minimum also raises the desired capacity.
-    minimum=(f"{_ASG_UPDATE} --min-size {{minimum}} --max-size {{maximum}}",),
+    set_minimum_commands=(f"{_ASG_UPDATE} --min-size {{minimum}} --max-size {{maximum}}",),
     with_maximum="--max-size {size}",
 )
 """An Auto Scaling group of EC2 that is not a managed node group of EKS."""
 GKE: Final = PoolKind(
     cloud=GOOGLE,
     label=GKE_POOL,
-    resize=_GKE_RESIZE,
-    maximum=f"{_GKE_AUTOSCALE} --max-nodes {{maximum}}",
-    minimum=(f"{_GKE_AUTOSCALE} --min-nodes {{minimum}} --max-nodes {{maximum}}", _GKE_RESIZE),
-    create=f"gcloud container node-pools create {{new_pool}} --cluster {{cluster_name}} "
+    resize_command=_GKE_RESIZE,
+    set_maximum_command=f"{_GKE_AUTOSCALE} --max-nodes {{maximum}}",
+    set_minimum_commands=(
+        f"{_GKE_AUTOSCALE} --min-nodes {{minimum}} --max-nodes {{maximum}}",
+        _GKE_RESIZE,
+    ),
+    create_command=f"gcloud container node-pools create {{new_pool}} --cluster {{cluster_name}} "
     f"{_GKE_OPTIONS} --machine-type {{machine_type}} "
     "--node-locations {zone} --node-labels {labels} --node-taints {taints} --num-nodes {size} "
     "{autoscaling} --max-nodes {maximum}",
@@ -330,22 +335,22 @@ GKE: Final = PoolKind(
 GKE_WITH_TOTAL: Final = PoolKind(
     cloud=GOOGLE,
     label=GKE_POOL,
-    resize=_GKE_RESIZE,
-    maximum=f"{_GKE_AUTOSCALE} --total-max-nodes {{maximum}}",
-    minimum=(
+    resize_command=_GKE_RESIZE,
+    set_maximum_command=f"{_GKE_AUTOSCALE} --total-max-nodes {{maximum}}",
+    set_minimum_commands=(
         f"{_GKE_AUTOSCALE} --total-min-nodes {{minimum}} --total-max-nodes {{maximum}}",
         _GKE_RESIZE,
     ),
-    create=GKE.create,
+    create_command=GKE.create_command,
 )
 """A GKE pool whose limits count the nodes of all zones together, and not those of each zone."""
 AKS: Final = PoolKind(
     cloud=AZURE,
     label="kubernetes.azure.com/agentpool",
-    resize=f"az aks nodepool scale {_AKS_POOL} --node-count {{size}}",
-    maximum=_AKS_AUTOSCALE,
-    minimum=(_AKS_AUTOSCALE,),  # the autoscaler of AKS grows a pool to its minimum
-    create=f"az aks nodepool add {_AKS_CLUSTER} --name {{new_pool}} "
+    resize_command=f"az aks nodepool scale {_AKS_POOL} --node-count {{size}}",
+    set_maximum_command=_AKS_AUTOSCALE,
+    set_minimum_commands=(_AKS_AUTOSCALE,),  # the autoscaler of AKS grows a pool to its minimum
+    create_command=f"az aks nodepool add {_AKS_CLUSTER} --name {{new_pool}} "
     "--node-vm-size {machine_type} "
     "--zones {zone_number} --labels {label_words} --node-taints {taints} --node-count {size} "
     "{cluster_autoscaler} --min-count {minimum} --max-count {maximum}",
@@ -354,12 +359,12 @@ AKS_OF_MACHINES: Final = PoolKind(
     cloud=AZURE,
     label=AKS.label,
     # The help of az calls --vm-sizes optional, but the command fails without it.
-    resize=f"az aks nodepool manual-scale update {_AKS_POOL} --current-vm-sizes {{vm_size}} "
+    resize_command=f"az aks nodepool manual-scale update {_AKS_POOL} --current-vm-sizes {{vm_size}} "
     "--vm-sizes {vm_size} --node-count {size}",
-    maximum=f"{_AKS_PROFILE} --max-count {{maximum}}",
-    minimum=(f"{_AKS_PROFILE} --min-count {{minimum}} --max-count {{maximum}}",),
-    create=AKS.create,
-    sizes=f"az aks nodepool show {_AKS_POOL} --query virtualMachinesProfile.scale",
+    set_maximum_command=f"{_AKS_PROFILE} --max-count {{maximum}}",
+    set_minimum_commands=(f"{_AKS_PROFILE} --min-count {{minimum}} --max-count {{maximum}}",),
+    create_command=AKS.create_command,
+    show_sizes_command=f"az aks nodepool show {_AKS_POOL} --query virtualMachinesProfile.scale",
 )
 """An AKS pool of the type VirtualMachines, which has a count for each size of machine."""
 SELF_MANAGED_LABEL: Final = "alpha.eksctl.io/nodegroup-name"

@@ -41,14 +41,14 @@ class HelperContainer(Record):
     """The field of the only set of pods that gets it, such as "headGroupSpec"; empty for all."""
     enabled_by: str = ""
     """The field that turns the container on unless it is absent or false; empty if always on."""
-    replaced_by: str = ""
+    resources_path: str = ""
     """The field whose resources, if it is set, replace the container's default `requests`."""
 
 
 class OperatorAdditions(Record):
     """What an operator puts into its pods, besides what it copies from the resource."""
 
-    helpers: tuple[HelperContainer, ...] = ()
+    helper_containers: tuple[HelperContainer, ...] = ()
     sidecars: tuple[str, ...] = ()
     """The names of added containers whose requests come from the operator's own configuration."""
     requests: Mapping[str, str] = field(default_factory=dict)
@@ -80,13 +80,13 @@ class OperatorAdditions(Record):
     def read_paths(self) -> dict[str, Any]:
         """The fields that a snapshot must keep for these additions, each with what it holds."""
         paths: dict[str, Any] = dict.fromkeys((*self.unknown, *self.overriding), Scalar.PRESENCE)
-        for helper in self.helpers:
+        for helper in self.helper_containers:
             # This substring test skips an empty `enabled_by`, and one such as "thanos", which is no
             # flag and is kept anyway with "thanos.resources".
-            if helper.enabled_by not in helper.replaced_by:
+            if helper.enabled_by not in helper.resources_path:
                 paths[helper.enabled_by] = Scalar.FLAG
-            if helper.replaced_by:
-                paths[helper.replaced_by] = RESOURCES
+            if helper.resources_path:
+                paths[helper.resources_path] = RESOURCES
         if self.more_labels:
             paths[self.more_labels] = LABELS
         return paths
@@ -109,18 +109,20 @@ COMPARED_OPERATORS: Final[Mapping[tuple[str, str], OperatorAdditions]] = {
         unknown=("init_containers", "pod_priority_class_name"),
     ),
     ("rabbitmq.com", "RabbitmqCluster"): OperatorAdditions(
-        helpers=(HelperContainer("setup-container", _requests("20m", "64Mi"), is_first=False),),
+        helper_containers=(
+            HelperContainer("setup-container", _requests("20m", "64Mi"), is_first=False),
+        ),
         spreads_by="app.kubernetes.io/name",
         overriding=("override.statefulSet.spec.replicas",),
     ),
     ("monitoring.coreos.com", "Prometheus"): OperatorAdditions(
-        helpers=(
+        helper_containers=(
             HelperContainer(
                 "thanos-sidecar",
                 group=CONTAINERS,
                 is_first=False,
                 enabled_by="thanos",
-                replaced_by="thanos.resources",
+                resources_path="thanos.resources",
             ),
         ),
         sidecars=_RELOADERS,
@@ -131,13 +133,15 @@ COMPARED_OPERATORS: Final[Mapping[tuple[str, str], OperatorAdditions]] = {
         sidecars=_RELOADERS, requests={"memory": "200Mi"}
     ),
     ("elasticsearch.k8s.elastic.co", "Elasticsearch"): OperatorAdditions(
-        helpers=(HelperContainer("elastic-internal-init-filesystem", _requests("100m", "50Mi")),),
+        helper_containers=(
+            HelperContainer("elastic-internal-init-filesystem", _requests("100m", "50Mi")),
+        ),
         init_containers_inherit=True,
         avoids_by="elasticsearch.k8s.elastic.co/cluster-name",
         unknown=("monitoring",),
     ),
     ("ray.io", "RayCluster"): OperatorAdditions(
-        helpers=(
+        helper_containers=(
             HelperContainer(
                 "wait-gcs-ready",
                 _requests("200m", "256Mi"),
@@ -151,7 +155,7 @@ COMPARED_OPERATORS: Final[Mapping[tuple[str, str], OperatorAdditions]] = {
                 is_first=False,
                 part="headGroupSpec",
                 enabled_by="enableInTreeAutoscaling",
-                replaced_by="autoscalerOptions.resources",
+                resources_path="autoscalerOptions.resources",
             ),
         ),
         labels={

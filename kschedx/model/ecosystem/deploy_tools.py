@@ -58,19 +58,19 @@ class DeployTool(Record):
     code: str
     """The tool's identifier in saved snapshots, such as "argo-cd"."""
     name: str
-    mark: str = ""
+    tracking_key: str = ""
     """Key of the annotation or label that the tool puts on every object that it deploys.
 
     It is used to detect the tool. For Helm, the label `managed-by: Helm` is unsuitable, because
     charts set it even if another tool deploys them.
     """
-    manager: str = ""
+    field_manager: str = ""
     """The tool's manager name in managedFields."""
     labels: tuple[tuple[str, str], ...] = ()
     """The labels that the tool adds to every object with the same value."""
     other_marks: tuple[str, ...] = ()
-    """Keys of the further labels and annotations that the tool adds, beside `mark`."""
-    keeps_releases: bool = False
+    """Keys of the further labels and annotations that the tool adds, beside `tracking_key`."""
+    remembers_releases: bool = False
     """Whether the tool remembers its previous release, as Helm does.
 
     Such a tool removes the fields and objects that the new release no longer has. Other tools
@@ -88,48 +88,48 @@ class DeployTool(Record):
     """The setting of an application that lists the fields which the tool does not apply."""
     hooks: tuple[HookOptions, ...] = ()
     """The kinds of hooks that the tool runs, in order of precedence."""
-    keep: tuple[ToolOption, ...] = ()
+    keep_options: tuple[ToolOption, ...] = ()
     """Options that stop the tool from pruning an object. The first is the one to advise."""
-    prune_last: ToolOption | None = None
+    prune_last_option: ToolOption | None = None
     """Option that only delays the pruning until the other objects are healthy."""
-    ignore: tuple[ToolOption, ...] = ()
+    ignore_options: tuple[ToolOption, ...] = ()
     """Options with which the tool leaves an object alone, in the manifest or on the object."""
-    create_only: ToolOption | None = None
+    create_only_option: ToolOption | None = None
     """Option of a manifest that the tool applies only if the object does not exist."""
-    replace: ToolOption | None = None
+    replace_option: ToolOption | None = None
     """Option that makes the tool replace the live object, instead of merging changes into it."""
-    force: ToolOption | None = None
+    force_option: ToolOption | None = None
     """Option that makes the tool delete and recreate an object if its update is rejected.
 
     If the object also has the `replace` option, it is always recreated.
     """
-    server_side: ToolOption | None = None
+    server_side_option: ToolOption | None = None
     """Option that makes the tool apply an object server-side, and force conflicts."""
 
     @property
     def marks(self) -> tuple[str, ...]:
         """The keys of all labels and annotations with which the tool marks its objects."""
-        return self.mark, *self.other_marks
+        return self.tracking_key, *self.other_marks
 
 
 HELM: Final = DeployTool(
     "helm",
     "Helm",
-    mark=RELEASE_NAME,
-    manager="helm",
+    tracking_key=RELEASE_NAME,
+    field_manager="helm",
     labels=(("app.kubernetes.io/managed-by", "Helm"),),
     other_marks=(RELEASE_NAMESPACE,),
-    keeps_releases=True,
+    remembers_releases=True,
     stops_at_conflicts="helm upgrade",
     hooks=(_HELM_HOOKS,),
-    keep=(options.HELM_KEEP,),
+    keep_options=(options.HELM_KEEP,),
 )
 FLUX_RELEASE: Final = replace(
     HELM,
     code="flux-helm",
     name="Flux",
-    mark="helm.toolkit.fluxcd.io/name",
-    manager="helm-controller",
+    tracking_key="helm.toolkit.fluxcd.io/name",
+    field_manager="helm-controller",
     other_marks=(*HELM.marks, "helm.toolkit.fluxcd.io/namespace"),
     stops_at_conflicts="",
 )
@@ -137,22 +137,22 @@ FLUX_RELEASE: Final = replace(
 FLUX: Final = DeployTool(
     "flux-kustomize",
     "Flux",
-    mark="kustomize.toolkit.fluxcd.io/name",
-    manager="kustomize-controller",
+    tracking_key="kustomize.toolkit.fluxcd.io/name",
+    field_manager="kustomize-controller",
     other_marks=("kustomize.toolkit.fluxcd.io/namespace",),
     resets_replicas="Flux does so again at every reconciliation, unless spec.ignore has the field",
     ignored_fields="spec.ignore",
-    keep=(options.FLUX_NO_PRUNE, *_FLUX_IGNORES),
-    ignore=_FLUX_IGNORES,
-    create_only=options.FLUX_CREATE_ONLY,
-    force=options.FLUX_FORCE,
+    keep_options=(options.FLUX_NO_PRUNE, *_FLUX_IGNORES),
+    ignore_options=_FLUX_IGNORES,
+    create_only_option=options.FLUX_CREATE_ONLY,
+    force_option=options.FLUX_FORCE,
 )
 """Flux when it applies a Kustomization."""
 ARGO_CD: Final = DeployTool(
     "argo-cd",
     "Argo CD",
-    mark=TRACKING_ID,
-    manager="argocd-controller",
+    tracking_key=TRACKING_ID,
+    field_manager="argocd-controller",
     other_marks=(ARGO_CD_INSTANCE,),
     resets_replicas=(
         "Argo CD does so at every sync, unless ignoreDifferences has the field and "
@@ -160,16 +160,20 @@ ARGO_CD: Final = DeployTool(
     ),
     ignored_fields="ignoreDifferences",
     hooks=(ARGO_CD_HOOKS, _HELM_HOOKS_IN_ARGO_CD),
-    keep=(options.ARGO_CD_NO_PRUNE, options.ARGO_CD_CONFIRM_PRUNE),
-    prune_last=options.ARGO_CD_PRUNE_LAST,
-    replace=options.ARGO_CD_REPLACE,
-    force=options.ARGO_CD_FORCE,
-    server_side=options.ARGO_CD_SERVER_SIDE,
+    keep_options=(options.ARGO_CD_NO_PRUNE, options.ARGO_CD_CONFIRM_PRUNE),
+    prune_last_option=options.ARGO_CD_PRUNE_LAST,
+    replace_option=options.ARGO_CD_REPLACE,
+    force_option=options.ARGO_CD_FORCE,
+    server_side_option=options.ARGO_CD_SERVER_SIDE,
 )
 ARGO_CD_DELETION: Final = replace(
     ARGO_CD,
-    keep=(options.ARGO_CD_NO_DELETE, options.ARGO_CD_CONFIRM_DELETE, options.ARGO_CD_HELM_KEEP),
-    prune_last=None,
+    keep_options=(
+        options.ARGO_CD_NO_DELETE,
+        options.ARGO_CD_CONFIRM_DELETE,
+        options.ARGO_CD_HELM_KEEP,
+    ),
+    prune_last_option=None,
 )
 """Argo CD when it deletes a whole Application, which the options for pruning do not stop."""
 DEPLOY_TOOLS: Final = (FLUX_RELEASE, FLUX, ARGO_CD, HELM)
@@ -182,24 +186,24 @@ UNKNOWN_TOOL: Final = DeployTool(
     "your tool",
     stops_at_conflicts="a server-side apply",
     hooks=(ARGO_CD_HOOKS, _HELM_HOOKS),
-    keep=tuple(option for tool in DEPLOY_TOOLS for option in tool.keep),
-    prune_last=ARGO_CD.prune_last,
-    ignore=FLUX.ignore,
-    create_only=FLUX.create_only,
-    replace=ARGO_CD.replace,
-    force=ARGO_CD.force,
-    server_side=ARGO_CD.server_side,
+    keep_options=tuple(option for tool in DEPLOY_TOOLS for option in tool.keep_options),
+    prune_last_option=ARGO_CD.prune_last_option,
+    ignore_options=FLUX.ignore_options,
+    create_only_option=FLUX.create_only_option,
+    replace_option=ARGO_CD.replace_option,
+    force_option=ARGO_CD.force_option,
+    server_side_option=ARGO_CD.server_side_option,
 )
 """Fallback for an undetected tool, such as kubectl. It honours the annotations of all others."""
 KUBECTL: Final = DeployTool(
-    "kubectl", "kubectl", manager="kubectl", stops_at_conflicts="kubectl apply --server-side"
+    "kubectl", "kubectl", field_manager="kubectl", stops_at_conflicts="kubectl apply --server-side"
 )
 """kubectl, when a script calls it. `deploy_tool_of` never detects it from an object."""
 FORCE_OPTIONS: Final = (options.ARGO_CD_FORCE, options.ARGO_CD_REPLACE, options.FLUX_FORCE)
 """The options with which a tool replaces or recreates an object, instead of patching it."""
 _SAVED_OPTIONS: Final = (
-    *UNKNOWN_TOOL.keep,
-    *ARGO_CD_DELETION.keep,
+    *UNKNOWN_TOOL.keep_options,
+    *ARGO_CD_DELETION.keep_options,
     *FORCE_OPTIONS,
     options.ARGO_CD_PRUNE_LAST,
     options.HELM_KEEP_AT_UNINSTALL,
@@ -217,7 +221,7 @@ def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
     if not _tracking_id_names(marks.get(TRACKING_ID, ""), item):
         marks.pop(TRACKING_ID, None)
     for tool in DEPLOY_TOOLS:
-        if tool.mark in marks or tool.manager in managers:
+        if tool.tracking_key in marks or tool.field_manager in managers:
             return tool
     # Argo CD's older tracking label names no object, so it does not count where it may be a copy.
     may_be_copy = item.metadata.controller is not None or TRACKING_ID in item.metadata.annotations
@@ -240,7 +244,11 @@ MARK_LABELS: Final = (
     ARGO_CD_INSTANCE,
     FLUX_APPLY,
     FLUX_RECONCILE,
-    *(key for tool in (FLUX_RELEASE, FLUX) for key in (tool.mark, f"{tool.mark}space")),
+    *(
+        key
+        for tool in (FLUX_RELEASE, FLUX)
+        for key in (tool.tracking_key, f"{tool.tracking_key}space")
+    ),
 )
 """Keys of the labels that show that Flux, Argo CD or the add-on manager manages an object.
 
@@ -269,4 +277,6 @@ def saved_options(item: Object) -> tuple[str, ...]:
     """Return the codes of an object's options for pruning and forcing, which snapshots record."""
     marks = item.metadata.labels.keys() | item.metadata.annotations.keys()
     candidates = (option for option in _SAVED_OPTIONS if option.key in marks)
-    return tuple(sorted({option.code for option in candidates if option.is_in(item.metadata)}))
+    return tuple(
+        sorted({option.code for option in candidates if option.is_enabled_in(item.metadata)})
+    )

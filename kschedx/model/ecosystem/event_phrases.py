@@ -478,7 +478,7 @@ class Phrase(NamedTuple):
     meaning: Meaning
     template: str
     """The phrase as `PHRASES` has it, with "{}" for each name."""
-    names: tuple[str, ...]
+    object_names: tuple[str, ...]
     """The names that the phrase contains, such as that of a missing Secret.
 
     Redaction drops them.
@@ -487,7 +487,9 @@ class Phrase(NamedTuple):
     @property
     def text(self) -> str:
         """The phrase with object names filled in, such as 'secret "db" not found'."""
-        return self.template.format(*self.names or [_REDACTED_NAME] * self.template.count("{}"))
+        return self.template.format(
+            *self.object_names or [_REDACTED_NAME] * self.template.count("{}")
+        )
 
 
 @cache
@@ -538,7 +540,7 @@ def only_phrases(message: str, *, with_names: bool = True) -> str:
     """
     phrases = phrases_in(message) if message else ()
     if not with_names:
-        phrases = tuple(phrase._replace(names=()) for phrase in phrases)
+        phrases = tuple(phrase._replace(object_names=()) for phrase in phrases)
     texts = [phrase.text for phrase in phrases]
     if figures := quota_figures(message, with_names=with_names):
         texts = [figures, *(text for text in texts if text.lower() not in figures.lower())]

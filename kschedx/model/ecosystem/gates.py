@@ -12,7 +12,7 @@ from kschedx.base.record import Record
 class Gate(Record):
     """A kind of scheduling gate, and the controller that removes it."""
 
-    holder: str
+    controller_name: str
     """The name of the controller that removes the gate, such as "Kueue"."""
     action: str
     """What the controller must do before it removes the gate from the pod, such as "admit it"."""

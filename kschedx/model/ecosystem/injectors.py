@@ -72,14 +72,14 @@ class Injector(NamedTuple):
     """A program that adds containers to the pods that ask for them."""
 
     product: str
-    domain: str
+    webhook_suffix: str
     """The suffix of the names of the injector's webhooks."""
     switches: tuple[InjectorSwitch, ...]
     """The switches in order of precedence: the first that a pod or its namespace has decides."""
     sidecars: tuple[Sidecar, ...]
     defaults: Mapping[tuple[str, str], str] = {}
     """The amounts of its containers, by "requests" or "limits" and by resource."""
-    overrides: Mapping[tuple[str, str], str] = {}
+    override_annotations: Mapping[tuple[str, str], str] = {}
     """The keys of the pod annotations that set these amounts, keyed like `defaults`."""
     override_drops_defaults: bool = False
     """Whether any override removes all default amounts, and not only the one that it sets."""
@@ -105,7 +105,7 @@ class Injector(NamedTuple):
     def settings(self) -> tuple[str, ...]:
         """The keys of the pod annotations that resize the containers or leave one out."""
         opt_outs = (sidecar.unless.key for sidecar in self.sidecars if sidecar.unless)
-        return *self.overrides.values(), *opt_outs
+        return *self.override_annotations.values(), *opt_outs
 
 
 def _in_any_case(*words: str) -> tuple[str, ...]:
@@ -123,7 +123,7 @@ def _amounts(*texts: str) -> dict[tuple[str, str], str]:
 
 
 def _annotations(prefix: str, names: str) -> dict[tuple[str, str], str]:
-    """Return the `overrides` whose keys are `prefix` plus each word of `names`.
+    """Return the `override_annotations` whose keys are `prefix` plus each word of `names`.
 
     The words are in the order that `_amounts` expects.
     """
@@ -160,7 +160,9 @@ INJECTORS: Final = (
             Sidecar("istio-proxy", is_init=True),
         ),
         defaults=_amounts("100m", "128Mi", "2", "1Gi"),
-        overrides=_annotations("sidecar.istio.io/proxy", "CPU Memory CPULimit MemoryLimit"),
+        override_annotations=_annotations(
+            "sidecar.istio.io/proxy", "CPU Memory CPULimit MemoryLimit"
+        ),
         override_drops_defaults=True,
         skips_host_network=True,
         stub_container="istio-proxy",
@@ -178,7 +180,7 @@ INJECTORS: Final = (
             Sidecar("linkerd-init", is_init=True, keeps_running=False, needs_net_admin=True),
             Sidecar("linkerd-proxy", is_init=True),
         ),
-        overrides=_annotations("config.linkerd.io/proxy-", _REQUEST_AND_LIMIT),
+        override_annotations=_annotations("config.linkerd.io/proxy-", _REQUEST_AND_LIMIT),
         namespace_overrides=True,
         skips_host_network=True,
         other_names=("linkerd-network-validator",),
@@ -203,7 +205,9 @@ INJECTORS: Final = (
             ),
         ),
         defaults=_amounts("250m", "64Mi", "500m", "128Mi"),
-        overrides=_annotations(_VAULT, "requests-cpu requests-mem limits-cpu limits-mem"),
+        override_annotations=_annotations(
+            _VAULT, "requests-cpu requests-mem limits-cpu limits-mem"
+        ),
     ),
     Injector(
         "Dapr",
@@ -215,7 +219,7 @@ INJECTORS: Final = (
             InjectorSwitch(_ANNOTATION, "dapr.io/enabled", turns_on=False),
         ),
         sidecars=(Sidecar("daprd"),),
-        overrides=_annotations("dapr.io/sidecar-", _REQUEST_AND_LIMIT),
+        override_annotations=_annotations("dapr.io/sidecar-", _REQUEST_AND_LIMIT),
     ),
     Injector(
         "Cloud Storage FUSE",
@@ -228,7 +232,7 @@ INJECTORS: Final = (
         ),
         sidecars=(Sidecar("gke-gcsfuse-sidecar", is_init=True),),
         defaults=_amounts("250m", "256Mi") | {(REQUESTS, EPHEMERAL_STORAGE): "5Gi"},
-        overrides=_annotations("gke-gcsfuse/", _REQUEST_AND_LIMIT)
+        override_annotations=_annotations("gke-gcsfuse/", _REQUEST_AND_LIMIT)
         | {(REQUESTS, EPHEMERAL_STORAGE): "gke-gcsfuse/ephemeral-storage-request"}
         | {(LIMITS, EPHEMERAL_STORAGE): "gke-gcsfuse/ephemeral-storage-limit"},
         overrides_in_pairs=True,
@@ -265,7 +269,7 @@ SWITCH_ANNOTATIONS: Final = frozenset(
 )
 """The keys of those switches that are annotations, and not labels."""
 OVERRIDE_ANNOTATIONS: Final = frozenset(
-    key for injector in INJECTORS for key in injector.overrides.values()
+    key for injector in INJECTORS for key in injector.override_annotations.values()
 )
 
 
@@ -276,10 +280,12 @@ def is_unlisted_switch(key: str, value: str) -> bool:
     names_configuration = bool(_NAMED_SWITCH.fullmatch(key) and _CONFIGURATION.fullmatch(value))
     if not (value in SWITCH_VALUES or names_configuration):
         return False
-    return key not in SWITCH_KEYS and not any(injector.domain in key for injector in INJECTORS)
+    return key not in SWITCH_KEYS and not any(
+        injector.webhook_suffix in key for injector in INJECTORS
+    )
 
 
 def amount_annotation(container: str, resource: str, side: str = REQUESTS) -> str:
     """Return the pod annotation that sets a request or limit of an injected container; else ""."""
     injector = INJECTOR_OF.get(container)
-    return injector.overrides.get((side, resource), "") if injector else ""
+    return injector.override_annotations.get((side, resource), "") if injector else ""

@@ -49,7 +49,7 @@ class Provider(Record):
     """Labels, with their values, that every node of this provider has."""
     zone_labels: tuple[str, ...] = ()
     """Labels that the provider's disk driver uses for the zone of a node."""
-    unknown_labels: tuple[str, ...] = ("",)
+    unknown_label_prefixes: tuple[str, ...] = ("",)
     """Prefixes of labels that the provider may support, although kschedx does not know them.
 
     The default, an empty prefix, matches every label.
@@ -92,14 +92,14 @@ PROVIDERS: Final = {
     AWS: Provider(
         type_labels=_labels(AWS, _EC2_LABEL_NAMES + _AWS_ONLY_LABEL_NAMES) | {ZONE_ID},
         zone_labels=("topology.ebs.csi.aws.com/zone",),
-        unknown_labels=(),
+        unknown_label_prefixes=(),
         ec2=Ec2Types(AWS),
     ),
     _AUTO_MODE: Provider(
         type_labels=_labels(_AUTO_MODE, _EC2_LABEL_NAMES) | {ZONE_ID},
         fixed_labels={f"{_AUTO_MODE}/compute-type": "auto"},
         zone_labels=("topology.ebs.csi.eks.amazonaws.com/zone",),
-        unknown_labels=(f"{_AUTO_MODE}/instance-", f"{_AUTO_MODE}/capacity-reservation-"),
+        unknown_label_prefixes=(f"{_AUTO_MODE}/instance-", f"{_AUTO_MODE}/capacity-reservation-"),
         ec2=Ec2Types(
             _AUTO_MODE, min_cpu=2, left_out_sizes=("nano", "micro", "small"), max_pods=110
         ),
@@ -109,7 +109,7 @@ PROVIDERS: Final = {
         other_labels=_labels(_AKS, "cluster fips_enabled mode os-sku priority scalesetpriority")
         | _labels(_AZURE, "placement-scope"),
         zone_labels=(AZURE_DISK_ZONE,),
-        unknown_labels=(),
+        unknown_label_prefixes=(),
     ),
     "karpenter.k8s.gcp": Provider(),
     "karpenter.kwok.sh": Provider(),

@@ -47,11 +47,11 @@ def _cluster_api_pool_kind(kind: str, owner_pattern: str) -> PoolKind:
     return PoolKind(
         cloud=Cloud(name="Cluster API", marks=(), node_sources=sources, lookups=lookups),
         label="",
-        resize=scale,
-        maximum=maximum,
-        minimum=(f"{maximum} {_SIZE_ANNOTATION}-min-size={{minimum}}", scale),
+        resize_command=scale,
+        set_maximum_command=maximum,
+        set_minimum_commands=(f"{maximum} {_SIZE_ANNOTATION}-min-size={{minimum}}", scale),
         note="if the Cluster's spec.topology or another owner sets that, change it there instead",
-        sizes=listing,
+        show_sizes_command=listing,
     )
 
 
@@ -92,14 +92,14 @@ OPENSHIFT: Final = PoolKind(
         ),
     ),
     label="",
-    resize=_SCALE_SET,
-    maximum=_PATCH + ' -p {{"spec":{{"maxReplicas":{maximum}}}}}',
-    minimum=(
+    resize_command=_SCALE_SET,
+    set_maximum_command=_PATCH + ' -p {{"spec":{{"maxReplicas":{maximum}}}}}',
+    set_minimum_commands=(
         _PATCH + ' -p {{"spec":{{"minReplicas":{minimum},"maxReplicas":{maximum}}}}}',
         _SCALE_SET,
     ),
     note="in a managed service such as ROSA, change its machine pool instead",
-    sizes=_LIST_SETS,
+    show_sizes_command=_LIST_SETS,
 )
 MACHINE_KINDS: Final = (
     (_OPENSHIFT_MACHINE, ".+", OPENSHIFT),

@@ -164,7 +164,7 @@ class ManagedService(Record):
     """How many nodes may be drained at once, besides those that surge nodes make up for."""
     timeout_seconds: int
     """Seconds that a drain waits for PodDisruptionBudgets to allow an eviction."""
-    by_force: bool = False
+    replaces_by_force: bool = False
     """Whether a node is replaced even if its drain does not finish in time."""
     cordon_first: bool = False
     """Whether all old nodes are cordoned before the first one is drained."""
@@ -172,25 +172,29 @@ class ManagedService(Record):
     """Whether an upgraded node comes back under its old name."""
     until_empty: bool = False
     """Whether the upgrade fails if an evicted pod comes back to its node."""
-    any_order: bool = False
+    has_random_order: bool = False
     """Whether the service chooses the order of the nodes at random."""
-    any_zone: bool = False
+    surges_in_any_zone: bool = False
     """Whether a surge node may come in any zone, unless there are enough for all zones."""
 
 
 SERVICES: Final = {
-    "gke": ManagedService(surge=1, max_unavailable=0, timeout_seconds=3600, by_force=True),
+    "gke": ManagedService(surge=1, max_unavailable=0, timeout_seconds=3600, replaces_by_force=True),
     "eks": ManagedService(
         surge=None,
         max_unavailable=1,
         timeout_seconds=900,
         cordon_first=True,
         until_empty=True,
-        any_order=True,
+        has_random_order=True,
     ),
     # New pools get a surge of 10%, although one page of Microsoft's documentation says 1.
     "aks": ManagedService(
-        surge="10%", max_unavailable=0, timeout_seconds=1800, keeps_names=True, any_zone=True
+        surge="10%",
+        max_unavailable=0,
+        timeout_seconds=1800,
+        keeps_names=True,
+        surges_in_any_zone=True,
     ),
 }
 

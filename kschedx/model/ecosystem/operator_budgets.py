@@ -19,11 +19,11 @@ from kschedx.base.record import Record
 class Switchover(Record, kw_only=True):
     """The way in which an operator moves a database's primary off a cordoned node."""
 
-    labels: tuple[str, ...]
+    role_label_keys: tuple[str, ...]
     """The keys of the pod labels that hold the role."""
     primary: tuple[str, ...]
     """The values of those labels that mark the primary."""
-    replica: str = "replica"
+    replica_label_value: str = "replica"
     """The value of those labels that marks a replica."""
     taints: tuple[str, ...] = ()
     """The keys of taints that count like a cordon."""
@@ -100,14 +100,14 @@ class BudgetRules(Record, kw_only=True):
     NAME stands for the name of the custom resource.
     """
     switchover: Switchover | None = None
-    health: HealthRule | None = None
-    domains: DomainSwap | None = None
+    health_rule: HealthRule | None = None
+    failure_domain_rule: DomainSwap | None = None
     freeze_label: str = ""
     """The pod label that marks a critical operation, such as a major upgrade of the database.
 
     A budget that selects this label blocks evictions only until the operation ends.
     """
-    switches: tuple[BudgetSwitch, ...] = ()
+    off_switches: tuple[BudgetSwitch, ...] = ()
     """The ways to remove the budgets. The first one is tried as a fix."""
     max_unavailable: str = ""
     """The path of the field that says how many pods may be down."""
@@ -127,7 +127,7 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
         operator="CloudNativePG",
         names=("NAME-primary",),
         switchover=Switchover(
-            labels=("cnpg.io/instanceRole", "role"),
+            role_label_keys=("cnpg.io/instanceRole", "role"),
             primary=("primary",),
             taints=(
                 "ToBeDeletedByClusterAutoscaler",
@@ -136,7 +136,7 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
             ),
             needs_all_replicas=True,
         ),
-        switches=(
+        off_switches=(
             BudgetSwitch({"enablePDB": False}),
             BudgetSwitch(
                 {"nodeMaintenanceWindow.inProgress": True},
@@ -150,7 +150,10 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
         operator="Zalando's operator",
         names=("postgres-NAME-pdb", "postgres-NAME-critical-op-pdb"),
         switchover=Switchover(
-            labels=("spilo-role",), primary=("master", "primary"), deletes_pods=True, acts_once=True
+            role_label_keys=("spilo-role",),
+            primary=("master", "primary"),
+            deletes_pods=True,
+            acts_once=True,
         ),
         freeze_label="critical-operation",
         advice="raise spec.numberOfInstances",
@@ -158,7 +161,7 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
     (_ECK, "Elasticsearch"): BudgetRules(
         operator="ECK",
         names=("NAME-es-default",),
-        health=HealthRule(
+        health_rule=HealthRule(
             healthy="green",
             roles={f"{_ECK}/node-{role}": role for role in ("master", "data", "ingest")},
             set_label=f"{_ECK}/statefulset-name",
@@ -174,7 +177,7 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
     ("ceph.rook.io", "CephCluster"): BudgetRules(
         operator="Rook",
         names=("rook-ceph-osd",),
-        domains=DomainSwap(
+        failure_domain_rule=DomainSwap(
             budget="rook-ceph-osd",
             app="rook-ceph-osd",
             prefix="topology-location-",
@@ -255,7 +258,9 @@ A volume that holds the data if no storage is configured must never be listed. T
 and `ceph-daemon-data`.
 """
 
-_SWAPS: Final = [rules.domains for rules in BUDGET_RULES.values() if rules.domains]
+_SWAPS: Final = [
+    rules.failure_domain_rule for rules in BUDGET_RULES.values() if rules.failure_domain_rule
+]
 BUDGET_LABELS: Final = frozenset(
     {
         *(swap.prefix + domain for swap in _SWAPS for domain in swap.domains),

@@ -4,8 +4,8 @@ With it, `check` derives the pods of a manifest before any exists. A CloudNative
 3 instances, for example, gets the pods pg-1 to pg-3, which prefer different nodes. In texts, {name}
 is the resource's name, {part} that of one set of its pods, and {whole} that of a parent resource.
 `pod_rules.py` explains the fields of an entry. `operators.py` has the paths of the pods' settings
-in each kind, and names the versions of the operators. In `inherits` and `replicas`, the part "" is
-the resource's spec itself. In `idle` and `required`, the value None stands for an absent field.
+in each kind, and names the versions of the operators. In `inherits_from_parts` and `default_replicas`, the part "" is
+the resource's spec itself. In `no_pods_when` and `required_type_values`, the value None stands for an absent field.
 
 Some kinds are modelled in a particular way:
 - A TaskRun without `computeResources` counts the sum of `taskSpec.steps` and `stepSpecs`.
@@ -38,7 +38,9 @@ _NAME: Final = "app.kubernetes.io/name"
 _INSTANCE: Final = "app.kubernetes.io/instance"
 _MANAGED_BY: Final = "app.kubernetes.io/managed-by"
 _ECK: Final = "elasticsearch.k8s.elastic.co"
-_RACK: Final = ZoneRule(field="kafka.rack.topologyKey", key="kafka.rack.topologyKey")
+_RACK: Final = ZoneRule(
+    enabling_path="kafka.rack.topologyKey", label_key_path="kafka.rack.topologyKey"
+)
 _ZONES: Final = "nodeSets[NAME].zoneAwareness"
 _SUSPENDED: Final = (("suspend", True),)
 _KAFKA_LABELS: Final = {
@@ -64,10 +66,10 @@ def _monitoring_rules(program: str, times: str = "") -> PodRules:
     if program == "prometheus":
         labels["operator.prometheus.io/name"] = "{name}"
     return PodRules(
-        container=program,
-        prefix=f"{program}-{{name}}",
+        main_container_name=program,
+        name_prefix=f"{program}-{{name}}",
         labels=labels,
-        multiplied_by=times,
+        multiplier_path=times,
         may_keep_shards=True,
         pod_spec_overrides=True,
     )
@@ -79,18 +81,18 @@ def _ray_rules(kind: str, not_modelled: tuple[str, ...] = ()) -> PodRules:
     # The path of the embedded RayCluster, such as "rayClusterSpec."; empty in a RayCluster itself.
     root = group.partition("(")[0]
     return PodRules(
-        prefix="{name}-{part}",
+        name_prefix="{name}-{part}",
         labels={"ray.io/cluster": "{name}", "ray.io/group": "{part}"},
         part_label="ray.io/group",
         part_names={f"{root}headGroupSpec": "headgroup"},
-        replicas={f"{root}workerGroupSpecs": 0},
-        at_least=(f"{group}.minReplicas",),
-        at_most=f"{group}.maxReplicas",
-        multiplied_by=f"{group}.numOfHosts",
-        child=("ray.io", "RayCluster", "(-raycluster)?-[a-z0-9]{5}") if root else None,
-        suspended=(*_SUSPENDED, (f"{group}.suspend", True)),
-        not_modelled=not_modelled,
-        left_out="workers that Ray's autoscaler adds"
+        default_replicas={f"{root}workerGroupSpecs": 0},
+        min_replicas_sources=(f"{group}.minReplicas",),
+        max_replicas_path=f"{group}.maxReplicas",
+        multiplier_path=f"{group}.numOfHosts",
+        child_resource=("ray.io", "RayCluster", "(-raycluster)?-[a-z0-9]{5}") if root else None,
+        suspended_when=(*_SUSPENDED, (f"{group}.suspend", True)),
+        unmodelled_paths=not_modelled,
+        omission_text="workers that Ray's autoscaler adds"
         + (", and its submitter" if kind == "RayJob" else ""),
     )
 
@@ -99,62 +101,65 @@ def _ceph_daemon_rules(daemon: str, label: str) -> PodRules:
     """Return the rules for a kind of Rook with one type of daemon. `label` names the resource."""
     labels = {"app": f"rook-ceph-{daemon}", label: "{name}"}
     return PodRules(
-        container=daemon, prefix=f"rook-ceph-{daemon}-{{name}}", labels=labels, at_least=(1,)
+        main_container_name=daemon,
+        name_prefix=f"rook-ceph-{daemon}-{{name}}",
+        labels=labels,
+        min_replicas_sources=(1,),
     )
 
 
 _CEPH: Final = PodRules(
-    prefix="rook-ceph-{part}",
+    name_prefix="rook-ceph-{part}",
     labels={"app": "rook-ceph-{part}"},
     part_label="app",
-    replicas={"mon": 3},
+    default_replicas={"mon": 3},
     shared_part="all",
-    idle=(("external.enable", True),),
-    left_out=(
+    no_pods_when=(("external.enable", True),),
+    omission_text=(
         "daemons other than mon, mgr and OSDs, the number of disks, and resources by device class"
     ),
 )
 _OSDS: Final = replace(
     _CEPH,
-    container="osd",
-    prefix="rook-ceph-osd-{part}",
+    main_container_name="osd",
+    name_prefix="rook-ceph-osd-{part}",
     labels={"app": "rook-ceph-osd", "ceph.rook.io/DeviceSet": "{part}"},
     part_label="ceph.rook.io/DeviceSet",
-    unshared_by="storage.onlyApplyOSDPlacement",
-    inherits=("",),
+    skip_shared_part_path="storage.onlyApplyOSDPlacement",
+    inherits_from_parts=("",),
 )
 """The OSDs of one of a CephCluster's `storageClassDeviceSets`."""
 _ALL_NODES: Final = "storage.useAllNodes"
 _OSDS_ON_ANY_NODE: Final = replace(
     _OSDS,
-    prefix="rook-ceph-osd",
+    name_prefix="rook-ceph-osd",
     labels={"app": "rook-ceph-osd"},
     part_label="app",
-    other_label=_OSDS.part_label,
+    other_part_label=_OSDS.part_label,
     tied_to="disks",
-    inherits=(),
-    idle=(*_CEPH.idle, (_ALL_NODES, False), (_ALL_NODES, None)),
+    inherits_from_parts=(),
+    no_pods_when=(*_CEPH.no_pods_when, (_ALL_NODES, False), (_ALL_NODES, None)),
 )
 """The OSDs on local disks, if `storage.useAllNodes` is true."""
 _OSDS_ON_ONE_NODE: Final = replace(
     _OSDS_ON_ANY_NODE,
-    prefix="rook-ceph-osd-on-{part}",
-    inherits=("osd",),
-    idle=(*_CEPH.idle, (_ALL_NODES, True)),
+    name_prefix="rook-ceph-osd-on-{part}",
+    inherits_from_parts=("osd",),
+    no_pods_when=(*_CEPH.no_pods_when, (_ALL_NODES, True)),
 )
 """The OSDs on the local disks of one entry of `storage.nodes`."""
 _WORKFLOW: Final = PodRules(
-    container="main",
-    prefix="{name}-{part}",
+    main_container_name="main",
+    name_prefix="{name}-{part}",
     labels={"workflows.argoproj.io/workflow": "{name}"},
-    suspended=_SUSPENDED,
-    left_out="steps that run at the same time, hooks and the controller's defaults",
+    suspended_when=_SUSPENDED,
+    omission_text="steps that run at the same time, hooks and the controller's defaults",
 )
 
 POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
     (_ECK, "Elasticsearch"): PodRules(
-        container="elasticsearch",
-        prefix="{name}-es-{part}",
+        main_container_name="elasticsearch",
+        name_prefix="{name}-es-{part}",
         labels={
             "common.k8s.elastic.co/type": "elasticsearch",
             f"{_ECK}/cluster-name": "{name}",
@@ -164,38 +169,38 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         roles=ECK_ROLES,
         resources_in_pod_spec=True,
         zones=ZoneRule(
-            field=_ZONES,
-            key=f"{_ZONES}.topologyKey",
-            values=f"{_ZONES}.zones",
-            spreads_by=(f"{_ECK}/cluster-name", f"{_ECK}/statefulset-name"),
+            enabling_path=_ZONES,
+            label_key_path=f"{_ZONES}.topologyKey",
+            zones_path=f"{_ZONES}.zones",
+            spread_label_keys=(f"{_ECK}/cluster-name", f"{_ECK}/statefulset-name"),
         ),
-        replicas={"nodeSets": 0},
+        default_replicas={"nodeSets": 0},
         default_resources={"requests": {"memory": "2Gi"}, "limits": {"memory": "2Gi"}},
     ),
     ("kafka.strimzi.io", "Kafka"): PodRules(
-        container="kafka",
-        prefix="{name}-kafka",
+        main_container_name="kafka",
+        name_prefix="{name}-kafka",
         labels=_KAFKA_LABELS,
         part_label="strimzi.io/name",
-        replicas={"": 0},
+        default_replicas={"": 0},
         zones=_RACK,
-        left_out="its entity operator, exporter and Cruise Control",
+        omission_text="its entity operator, exporter and Cruise Control",
     ),
     ("kafka.strimzi.io", "KafkaNodePool"): PodRules(
-        container="kafka",
-        prefix="{whole}-{name}",
+        main_container_name="kafka",
+        name_prefix="{whole}-{name}",
         labels={**_KAFKA_LABELS, "strimzi.io/pool-name": "{name}"},
         part_label="strimzi.io/pool-name",
         roles=STRIMZI_ROLES,
-        own_template="template.pod",
+        own_template_path="template.pod",
         zones=_RACK,
     ),
     ("postgresql.cnpg.io", "Cluster"): PodRules(
-        container="postgres",
-        first_number=1,
-        memory_floor="postgresql.parameters.shared_buffers",
+        main_container_name="postgres",
+        first_ordinal=1,
+        memory_floor_path="postgresql.parameters.shared_buffers",
         checks_limits=True,
-        choices={
+        allowed_values={
             "affinity.podAntiAffinityType": ("preferred", "required", ""),
             "primaryUpdateMethod": ("restart", "switchover"),
             "primaryUpdateStrategy": ("unsupervised", "supervised"),
@@ -210,24 +215,24 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
             "cnpg.io/podRole": "instance",
         },
         anti_affinity=GeneratedAntiAffinity(
-            enabled="affinity.enablePodAntiAffinity",
-            type="affinity.podAntiAffinityType",
-            topology_key="affinity.topologyKey",
-            selects=("cnpg.io/cluster", "cnpg.io/podRole"),
+            enabled_path="affinity.enablePodAntiAffinity",
+            type_path="affinity.podAntiAffinityType",
+            topology_key_path="affinity.topologyKey",
+            selector_label_keys=("cnpg.io/cluster", "cnpg.io/podRole"),
         ),
     ),
     ("acid.zalan.do", "postgresql"): PodRules(
-        container="postgres",
+        main_container_name="postgres",
         labels={"application": "spilo", "cluster-name": "{name}"},
         has_default_toleration=True,
         adds_container=True,
-        left_out="its connection pooler and its backups",
+        omission_text="its connection pooler and its backups",
     ),
     ("monitoring.coreos.com", "Prometheus"): _monitoring_rules("prometheus", times="shards"),
     ("monitoring.coreos.com", "Alertmanager"): _monitoring_rules("alertmanager"),
     ("rabbitmq.com", "RabbitmqCluster"): PodRules(
-        container="rabbitmq",
-        prefix="{name}-server",
+        main_container_name="rabbitmq",
+        name_prefix="{name}-server",
         labels={
             _NAME: "{name}",
             "app.kubernetes.io/component": "rabbitmq",
@@ -245,46 +250,46 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
     ("ray.io", "RayJob"): _ray_rules("RayJob", not_modelled=("clusterSelector",)),
     ("ray.io", "RayService"): _ray_rules("RayService"),
     ("jobset.x-k8s.io", "JobSet"): PodRules(
-        prefix="{name}-{part}",
+        name_prefix="{name}-{part}",
         labels={
             "jobset.sigs.k8s.io/jobset-name": "{name}",
             "jobset.sigs.k8s.io/replicatedjob-name": "{part}",
         },
         part_label="jobset.sigs.k8s.io/replicatedjob-name",
-        multiplied_by="replicatedJobs[NAME].template.spec.parallelism",
-        multiplier_at_most="replicatedJobs[NAME].template.spec.completions",
-        suspended=_SUSPENDED,
-        not_modelled=("replicatedJobs[NAME].dependsOn",),
+        multiplier_path="replicatedJobs[NAME].template.spec.parallelism",
+        max_multiplier_path="replicatedJobs[NAME].template.spec.completions",
+        suspended_when=_SUSPENDED,
+        unmodelled_paths=("replicatedJobs[NAME].dependsOn",),
     ),
     ("serving.knative.dev", "Service"): PodRules(
-        container="user-container",
+        main_container_name="user-container",
         labels={"serving.knative.dev/service": "{name}"},
-        at_least=MIN_SCALE,
-        left_out="replicas beyond its minimum, and whether Knative's flags allow its fields",
+        min_replicas_sources=MIN_SCALE,
+        omission_text="replicas beyond its minimum, and whether Knative's flags allow its fields",
     ),
     ("serving.kserve.io", "InferenceService"): PodRules(
-        container="kserve-container",
-        prefix="{name}-{part}",
+        main_container_name="kserve-container",
+        name_prefix="{name}-{part}",
         labels={"serving.kserve.io/inferenceservice": "{name}", "component": "{part}"},
         part_label="component",
-        at_least=(1,),
-        optional=("transformer", "explainer"),
-        left_out="its runtime, its workers, and resources outside of model and containers",
+        min_replicas_sources=(1,),
+        optional_parts=("transformer", "explainer"),
+        omission_text="its runtime, its workers, and resources outside of model and containers",
     ),
     ("actions.github.com", "AutoscalingRunnerSet"): PodRules(
-        container="runner",
+        main_container_name="runner",
         labels={"actions.github.com/scale-set-name": "{name}"},
-        at_least=(1,),
-        left_out="runners beyond its minimum",
+        min_replicas_sources=(1,),
+        omission_text="runners beyond its minimum",
     ),
     ("ceph.rook.io", "CephCluster"): replace(
         _CEPH,
         anti_affinity=GeneratedAntiAffinity(
-            enabled="",
-            type="DAEMON.allowMultiplePerNode",
-            topology_key="",
-            selects=("app",),
-            required=(None, False),
+            enabled_path="",
+            type_path="DAEMON.allowMultiplePerNode",
+            topology_key_path="",
+            selector_label_keys=("app",),
+            required_type_values=(None, False),
             in_every_pod=False,
         ),
         rules_by_part={
@@ -294,22 +299,23 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         },
     ),
     ("ceph.rook.io", "CephFilesystem"): replace(
-        _ceph_daemon_rules("mds", "rook_file_system"), doubled_by="metadataServer.activeStandby"
+        _ceph_daemon_rules("mds", "rook_file_system"),
+        standby_flag_path="metadataServer.activeStandby",
     ),
     ("ceph.rook.io", "CephObjectStore"): replace(
         _ceph_daemon_rules("rgw", "rook_object_store"),
-        idle=(("gateway.externalRgwEndpoints", True),),
+        no_pods_when=(("gateway.externalRgwEndpoints", True),),
     ),
     ("sparkoperator.k8s.io", "SparkApplication"): PodRules(
-        prefix="{name}-{part}",
+        name_prefix="{name}-{part}",
         labels={"sparkoperator.k8s.io/app-name": "{name}", "spark-role": "{part}"},
         part_label="spark-role",
-        amounts={
+        request_paths={
             "(driver or executor).cores": "cpu",
             "(driver or executor).coreRequest": "cpu",
             "(driver or executor).memory": "memory",
         },
-        formulas=(
+        formula_notes=(
             Formula("cpu", "for a fraction of a cpu, set coreRequest instead", (".cores",)),
             Formula(
                 "memory",
@@ -317,24 +323,24 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
                 "which is by default 10% or more. Spark writes 1Gi as 1g, and 1Mi as 1m",
             ),
         ),
-        memory_overhead="(driver or executor).memoryOverhead",
-        device="(driver or executor).gpu",
-        inherits=("",),
-        suspended=_SUSPENDED,
-        not_modelled=("(driver or executor).template", "batchScheduler"),
-        left_out="the default memory overhead, and sparkConf",
+        memory_overhead_path="(driver or executor).memoryOverhead",
+        device_path="(driver or executor).gpu",
+        inherits_from_parts=("",),
+        suspended_when=_SUSPENDED,
+        unmodelled_paths=("(driver or executor).template", "batchScheduler"),
+        omission_text="the default memory overhead, and sparkConf",
     ),
     ("kubevirt.io", "VirtualMachine"): PodRules(
-        container="compute",
-        prefix="virt-launcher-{name}",
+        main_container_name="compute",
+        name_prefix="virt-launcher-{name}",
         labels={"kubevirt.io": "virt-launcher", "vm.kubevirt.io/name": "{name}"},
-        suspended=(("running", False), ("runStrategy", "Halted")),
-        amounts={
+        suspended_when=(("running", False), ("runStrategy", "Halted")),
+        request_paths={
             **dict.fromkeys(VM_CPU_COUNTS, "cpu"),
             f"{VM_DOMAIN}.memory.guest": "memory",
             f"{VM_DOMAIN}.memory.hugepages.pageSize": "hugepages-",
         },
-        formulas=(
+        formula_notes=(
             Formula(
                 "cpu",
                 "do not copy that number: the request is cores x sockets x threads with dedicated "
@@ -349,26 +355,26 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
                 "hugepages-", "the request is the size of the machine's memory, not that of a page"
             ),
         ),
-        not_modelled=("instancetype",),
-        left_out="its overhead and devices, and KubeVirt's settings for overcommit",
+        unmodelled_paths=("instancetype",),
+        omission_text="its overhead and devices, and KubeVirt's settings for overcommit",
     ),
     ("tekton.dev", "TaskRun"): PodRules(
         labels={"tekton.dev/taskRun": "{name}"},
-        steps=("taskSpec.steps[name]", "stepSpecs[name]"),
-        left_out="the Task that it refers to, its step template and its sidecars",
+        step_list_paths=("taskSpec.steps[name]", "stepSpecs[name]"),
+        omission_text="the Task that it refers to, its step template and its sidecars",
     ),
     ("argoproj.io", "Workflow"): _WORKFLOW,
     ("argoproj.io", "CronWorkflow"): _WORKFLOW,
     ("trainer.kubeflow.org", "TrainJob"): PodRules(
-        container="node",
-        prefix="{name}-node-0",
+        main_container_name="node",
+        name_prefix="{name}-node-0",
         labels={
             "jobset.sigs.k8s.io/jobset-name": "{name}",
             "jobset.sigs.k8s.io/replicatedjob-name": "node",
         },
-        child=("jobset.x-k8s.io", "JobSet", ""),
-        suspended=_SUSPENDED,
-        left_out="the placement rules and other pods of its runtime",
+        child_resource=("jobset.x-k8s.io", "JobSet", ""),
+        suspended_when=_SUSPENDED,
+        omission_text="the placement rules and other pods of its runtime",
     ),
 }
 """The rules for each kind whose pods `check` derives, by (API group, kind)."""

@@ -5,7 +5,7 @@ CloudNativePG gets a toleration through `spec.affinity.tolerations` of its Clust
 has one `OwnerKind` with such paths for each kind. Fixes use it to name the right field, and a
 snapshot uses it to decide which fields of the resource to keep.
 
-In an entry, `fields` has the paths that advice names, and `exact_paths` has those to read where the
+In an entry, `setting_paths` has the paths that advice names, and `exact_paths` has those to read where the
 two differ. An empty path there means that the setting is not read. In `other_paths`, the key "" is
 the spec itself. A kind with `listed=False` is not listed from a live cluster.
 
@@ -43,7 +43,7 @@ from kschedx.model.ecosystem.owner_kind import (
 )
 
 NO_SCALE_DOWN: Final = "its operator refuses to scale down, and then applies no other change"
-"""The clause for the user if a change lowers the replicas of a kind without `scales_down`."""
+"""The clause for the user if a change lowers the replicas of a kind without `can_scale_down`."""
 
 
 def _placement_paths(prefix: str, *, without: tuple[str, ...] = ()) -> dict[str, str]:
@@ -113,10 +113,10 @@ def _ray_kind(resource: str, root: str = "", **settings: Scalar) -> OwnerKind:
     counts = ("minReplicas", "maxReplicas", "numOfHosts")
     return OwnerKind(
         f"{group}.template.spec",
-        resource=resource,
-        listed=False,
+        plural_and_version=resource,
+        is_read_from_cluster=False,
         placeholder=group,
-        parts=(f"{root}headGroupSpec", f"{root}workerGroupSpecs[groupName]"),
+        part_paths=(f"{root}headGroupSpec", f"{root}workerGroupSpecs[groupName]"),
         exact_paths={REPLICAS: f"{group}.replicas", LABELS: f"{group}.template.metadata.labels"},
         extra_fields={
             **_SUSPEND_FIELD,
@@ -130,8 +130,8 @@ def _ray_kind(resource: str, root: str = "", **settings: Scalar) -> OwnerKind:
 def _prometheus_kind(resource: str, short: str, **settings: Scalar) -> OwnerKind:
     """Return the entry for a kind of the Prometheus operator."""
     return OwnerKind(
-        fields={**_placement_paths(""), RESOURCES: RESOURCES, **_REPLICAS_FIELD},
-        resource=resource,
+        setting_paths={**_placement_paths(""), RESOURCES: RESOURCES, **_REPLICAS_FIELD},
+        plural_and_version=resource,
         short_names=(short,),
         exact_paths={
             LABELS: "podMetadata.labels",
@@ -158,10 +158,10 @@ def _ceph_daemon_kind(
     common = {RESOURCES: RESOURCES, PRIORITY_CLASS: PRIORITY_CLASS, REPLICAS: count_field}
     paths = {**_ceph_placement("placement."), **common}
     return OwnerKind(
-        fields={setting: f"{root}.{path}" for setting, path in paths.items()},
+        setting_paths={setting: f"{root}.{path}" for setting, path in paths.items()},
         takes_effect=TakesEffect.BY_ITSELF,
-        resource=resource,
-        listed=False,
+        plural_and_version=resource,
+        is_read_from_cluster=False,
         exact_paths={LABELS: f"{root}.labels"},
         extra_fields={f"{root}.{path}": scalar for path, scalar in extra_fields.items()},
     )
@@ -177,16 +177,16 @@ def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
     unmodelled_in_workflow = (*WORKFLOW_UNMODELLED, *WORKFLOW_DEFAULTS, "workflowTemplateRef")
     unmodelled_in_template = (*WORKFLOW_UNMODELLED, "containerSet", "dag.target")
     return OwnerKind(
-        fields={
+        setting_paths={
             **{setting: f"{root}{path}" for setting, path in placement.items()},
             RESOURCES: f"{template}.container.resources or .script.resources",
         },
         takes_effect=TakesEffect.IN_NEW_RUN,
-        resource=resource,
+        plural_and_version=resource,
         short_names=(short,),
-        listed=False,
+        is_read_from_cluster=False,
         placeholder=template,
-        parts=(f"{root}templates[name]",),
+        part_paths=(f"{root}templates[name]",),
         exact_paths={
             **_placement_paths(f"{template}.", without=(SPREAD,)),
             RESOURCES: f"{template}.container.resources",
@@ -223,17 +223,17 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ("apps.kruise.io", "StatefulSet"): OwnerKind(_TEMPLATE_SPEC, _REPLICAS_FIELD),
     ("apps.kruise.io", "DaemonSet"): OwnerKind(
         _TEMPLATE_SPEC,
-        resource="daemonsets/v1alpha1",
-        listed=False,
+        plural_and_version="daemonsets/v1alpha1",
+        is_read_from_cluster=False,
         exact_paths={LABELS: "template.metadata.labels"},
     ),
     ("elasticsearch.k8s.elastic.co", "Elasticsearch"): OwnerKind(
         "nodeSets[NAME].podTemplate.spec",
         {REPLICAS: "nodeSets[NAME].count"},
         takes_effect=TakesEffect.BY_ITSELF,
-        resource="elasticsearches/v1",
+        plural_and_version="elasticsearches/v1",
         placeholder="nodeSets[NAME]",
-        parts=("nodeSets[name]",),
+        part_paths=("nodeSets[name]",),
         short_names=("es",),
         exact_paths={
             RESOURCES: "nodeSets[NAME].resources",
@@ -261,10 +261,10 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ("jobset.x-k8s.io", "JobSet"): OwnerKind(
         "replicatedJobs[NAME].template.spec.template.spec",
         takes_effect=TakesEffect.IN_NEW_RUN,
-        resource="jobsets/v1alpha2",
-        listed=False,
+        plural_and_version="jobsets/v1alpha2",
+        is_read_from_cluster=False,
         placeholder="replicatedJobs[NAME]",
-        parts=("replicatedJobs[name]",),
+        part_paths=("replicatedJobs[name]",),
         exact_paths={
             REPLICAS: "replicatedJobs[NAME].replicas",
             LABELS: "replicatedJobs[NAME].template.spec.template.metadata.labels",
@@ -285,35 +285,35 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         notes=dict.fromkeys(
             PLACEMENT, "Knative accepts a placement rule only with its flag in config-features"
         ),
-        resource="services/v1",
+        plural_and_version="services/v1",
         short_names=("ksvc",),
-        listed=False,
+        is_read_from_cluster=False,
         extra_fields=dict.fromkeys(MIN_SCALE, Scalar.WORD),
     ),
     ("serving.kserve.io", "InferenceService"): OwnerKind(
-        fields={
+        setting_paths={
             **{setting: f"COMPONENT.{path}" for setting, path in _KSERVE_COMPONENT.items()},
             RESOURCES: "COMPONENT.model.resources",
         },
-        legend="where COMPONENT stands for predictor, transformer or explainer",
+        placeholder_legend="where COMPONENT stands for predictor, transformer or explainer",
         takes_effect=TakesEffect.BY_ITSELF,
-        resource="inferenceservices/v1beta1",
+        plural_and_version="inferenceservices/v1beta1",
         short_names=("isvc",),
-        listed=False,
+        is_read_from_cluster=False,
         placeholder="COMPONENT",
-        parts=("predictor", "transformer", "explainer"),
+        part_paths=("predictor", "transformer", "explainer"),
         other_paths=dict.fromkeys(("transformer", "explainer"), _KSERVE_COMPONENT),
         stop_annotation="serving.kserve.io/stop",
     ),
     ("actions.github.com", "AutoscalingRunnerSet"): OwnerKind(
         _TEMPLATE_SPEC,
         {REPLICAS: "maxRunners"},
-        resource="autoscalingrunnersets/v1alpha1",
-        listed=False,
+        plural_and_version="autoscalingrunnersets/v1alpha1",
+        is_read_from_cluster=False,
         exact_paths={REPLICAS: "minRunners"},
     ),
     ("kafka.strimzi.io", "KafkaNodePool"): OwnerKind(
-        fields={
+        setting_paths={
             **_placement_paths("template.pod.", without=(SELECTOR,)),
             RESOURCES: RESOURCES,
             **_REPLICAS_FIELD,
@@ -322,7 +322,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         notes=dict.fromkeys(
             PLACEMENT, "a pool with its own template.pod inherits none of the Kafka's"
         ),
-        resource="kafkanodepools/v1",
+        plural_and_version="kafkanodepools/v1",
         short_names=("knp",),
         exact_paths={
             LABELS: "template.pod.metadata.labels",
@@ -331,9 +331,9 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         extra_fields={"roles": Scalar.ROLES},
     ),
     ("kafka.strimzi.io", "Kafka"): OwnerKind(
-        fields=_placement_paths("kafka.template.pod.", without=(SELECTOR,)),
+        setting_paths=_placement_paths("kafka.template.pod.", without=(SELECTOR,)),
         takes_effect=TakesEffect.BY_ITSELF,
-        resource="kafkas/v1",
+        plural_and_version="kafkas/v1",
         short_names=("k",),
         exact_paths={
             RESOURCES: "kafka.resources",
@@ -350,7 +350,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         pauses=(Pause("paused", ("strimzi.io/pause-reconciliation", "true")),),
     ),
     ("postgresql.cnpg.io", "Cluster"): OwnerKind(
-        fields={
+        setting_paths={
             **_placement_paths(""),
             RESOURCES: RESOURCES,
             SELECTOR: "affinity.nodeSelector",
@@ -367,7 +367,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
                 "if no new Job appears, recreate the Cluster, unless it has data",
             ),
         },
-        resource="clusters/v1",
+        plural_and_version="clusters/v1",
         exact_paths={
             ANTI_AFFINITY: "affinity.additionalPodAntiAffinity",
             LABELS: "inheritedMetadata.labels",
@@ -392,7 +392,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         ),
     ),
     ("acid.zalan.do", "postgresql"): OwnerKind(
-        fields={
+        setting_paths={
             RESOURCES: RESOURCES,
             TOLERATIONS: TOLERATIONS,
             NODE_AFFINITY: "nodeAffinity",
@@ -401,7 +401,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             REPLICAS: "numberOfInstances",
         },
         notes={TOLERATIONS: "that list replaces the operator's default toleration, if it has one"},
-        resource="postgresqls/v1",
+        plural_and_version="postgresqls/v1",
         short_names=("pg",),
         exact_paths={
             CONTAINERS: "sidecars",
@@ -415,7 +415,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("monitoring.coreos.com", "Alertmanager"): _prometheus_kind("alertmanagers/v1", "am"),
     ("rabbitmq.com", "RabbitmqCluster"): OwnerKind(
-        fields={
+        setting_paths={
             **_placement_paths(""),
             **{
                 name: f"override.statefulSet.spec.template.spec.{name}"
@@ -424,9 +424,9 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             RESOURCES: RESOURCES,
             **_REPLICAS_FIELD,
         },
-        resource="rabbitmqclusters/v1beta1",
+        plural_and_version="rabbitmqclusters/v1beta1",
         short_names=("rmq",),
-        scales_down=False,
+        can_scale_down=False,
         exact_paths={
             POD_SPEC: "override.statefulSet.spec.template.spec",
             LABELS: "override.statefulSet.spec.template.metadata.labels",
@@ -436,17 +436,17 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         pauses=(Pause("paused", ("rabbitmq.com/pauseReconciliation", "true"), is_label=True),),
     ),
     ("ceph.rook.io", "CephCluster"): OwnerKind(
-        fields={
+        setting_paths={
             **_ceph_placement("placement.DAEMON."),
             RESOURCES: "resources.DAEMON",
             PRIORITY_CLASS: "priorityClassNames.DAEMON",
         },
-        legend="where DAEMON stands for the type of the pod, such as mon or osd",
+        placeholder_legend="where DAEMON stands for the type of the pod, such as mon or osd",
         takes_effect=TakesEffect.BY_ITSELF,
-        resource="cephclusters/v1",
-        listed=False,
+        plural_and_version="cephclusters/v1",
+        is_read_from_cluster=False,
         placeholder="DAEMON",
-        parts=("mon", "mgr", "osd", "all", f"{DEVICE_SETS}[name]", f"{STORAGE_NODES}[name]"),
+        part_paths=("mon", "mgr", "osd", "all", f"{DEVICE_SETS}[name]", f"{STORAGE_NODES}[name]"),
         exact_paths={REPLICAS: "DAEMON.count"},
         other_paths={
             f"{DEVICE_SETS}[name]": {
@@ -472,16 +472,16 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         "cephobjectstores/v1", "gateway", "instances", {"externalRgwEndpoints": Scalar.PRESENCE}
     ),
     ("sparkoperator.k8s.io", "SparkApplication"): OwnerKind(
-        fields={
+        setting_paths={
             **_placement_paths("(driver or executor).", without=(SPREAD,)),
             RESOURCES: "(driver or executor).coreRequest, .memory or .gpu",
         },
         takes_effect=TakesEffect.BY_RESTARTING,
-        resource="sparkapplications/v1beta2",
+        plural_and_version="sparkapplications/v1beta2",
         short_names=("sparkapp",),
-        listed=False,
+        is_read_from_cluster=False,
         placeholder=_SPARK_ROLE,
-        parts=("driver", "executor"),
+        part_paths=("driver", "executor"),
         exact_paths={
             RESOURCES: "",
             REPLICAS: f"{_SPARK_ROLE}.instances",
@@ -501,10 +501,10 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
     ),
     ("trainer.kubeflow.org", "TrainJob"): OwnerKind(
-        fields={RESOURCES: "trainer.resourcesPerNode", REPLICAS: "trainer.numNodes"},
+        setting_paths={RESOURCES: "trainer.resourcesPerNode", REPLICAS: "trainer.numNodes"},
         takes_effect=TakesEffect.IN_NEW_RUN,
-        resource="trainjobs/v1alpha1",
-        listed=False,
+        plural_and_version="trainjobs/v1alpha1",
+        is_read_from_cluster=False,
         other_paths={
             patches: _placement_paths(pod_spec, without=(SPREAD, PRIORITY_CLASS))
             for patches, pod_spec in TRAINER_PATCHES.items()
@@ -516,11 +516,11 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
     ),
     ("kubevirt.io", "VirtualMachine"): OwnerKind(
-        fields={**_placement_paths("template.spec."), RESOURCES: VM_DOMAIN},
+        setting_paths={**_placement_paths("template.spec."), RESOURCES: VM_DOMAIN},
         takes_effect=TakesEffect.AFTER_RESTART,
-        resource="virtualmachines/v1",
+        plural_and_version="virtualmachines/v1",
         short_names=("vm",),
-        listed=False,
+        is_read_from_cluster=False,
         exact_paths={RESOURCES: f"{VM_DOMAIN}.resources", LABELS: "template.metadata.labels"},
         extra_fields={
             **dict.fromkeys(VM_CPU_COUNTS, Scalar.NUMBER),
@@ -537,14 +537,14 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         "cronworkflows/v1alpha1", "cwf", "workflowSpec."
     ),
     ("tekton.dev", "TaskRun"): OwnerKind(
-        fields={
+        setting_paths={
             **_placement_paths("podTemplate."),
             RESOURCES: "computeResources, or that of a step",
         },
         exact_paths=_TEKTON_RESOURCES,
         takes_effect=TakesEffect.IN_NEW_RUN,
-        resource="taskruns/v1",
-        listed=False,
+        plural_and_version="taskruns/v1",
+        is_read_from_cluster=False,
         other_paths={
             "taskSpec.steps[name]": _TEKTON_RESOURCES,
             "stepSpecs[name]": _TEKTON_RESOURCES,

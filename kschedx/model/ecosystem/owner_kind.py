@@ -86,13 +86,13 @@ class OwnerKind(Record):
     in a key, and a key that ends in * stands for all keys with that prefix.
     """
 
-    pod_spec: str = ""
+    pod_spec_path: str = ""
     """The path of the embedded pod spec, such as "template.spec"; empty if there is none."""
-    fields: Mapping[str, str] = field(default_factory=dict)
+    setting_paths: Mapping[str, str] = field(default_factory=dict)
     """The path of each setting, such as "tolerations", as advice names it to the user.
 
     The paths are also used to read the resource, unless `exact_paths` has an entry for the setting.
-    They take precedence over `pod_spec`.
+    They take precedence over `pod_spec_path`.
     """
     takes_effect: TakesEffect = TakesEffect.AFTER_DELETION
     """What it takes for an existing Pending pod to get the changed settings."""
@@ -102,16 +102,16 @@ class OwnerKind(Record):
     """For some settings, a note that is shown with a fix that changes the setting."""
     fallback_advice: str = ""
     """What the user can do if the kind has no field for any setting of its pods."""
-    legend: str = ""
-    """A clause that explains a placeholder in the paths of `fields`."""
-    resource: str = ""
+    placeholder_legend: str = ""
+    """A clause that explains a placeholder in the paths of `setting_paths`."""
+    plural_and_version: str = ""
     """The plural and API version, as in "clusters/v1".
 
     It is empty if objects of this kind are not read through this table.
     """
     short_names: tuple[str, ...] = ()
     """Short names that kubectl accepts for the kind."""
-    listed: bool = True
+    is_read_from_cluster: bool = True
     """Whether objects of this kind are listed from a live cluster.
 
     If not, a manifest of this kind is compared with the pods that the cluster has for it.
@@ -121,20 +121,20 @@ class OwnerKind(Record):
 
     It is empty if the kind has only one set of pods.
     """
-    parts: tuple[str, ...] = ()
+    part_paths: tuple[str, ...] = ()
     """The places in the spec that `placeholder` can stand for, such as "driver" and "executor".
 
     "nodeSets[name]" means each item of the list `nodeSets`, identified by its field `name`.
     """
     exact_paths: Mapping[str, str] = field(default_factory=dict)
-    """The paths to read for settings that `fields` lacks, or describes only in words.
+    """The paths to read for settings that `setting_paths` lacks, or describes only in words.
 
     An empty path means that the setting is not read.
     """
     other_paths: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """Further places in the spec that hold settings, each with the paths of the settings below it.
 
-    The places are written like `parts`, and "" is the spec itself. A place that is also in `parts`
+    The places are written like `part_paths`, and "" is the spec itself. A place that is also in `part_paths`
     is a set of pods whose fields differ from those of the other sets.
     """
     extra_fields: Mapping[str, Scalar] = field(default_factory=dict)
@@ -146,16 +146,16 @@ class OwnerKind(Record):
     """The ways in which a resource of this kind can be paused."""
     stop_annotation: str = ""
     """The annotation that, if it is "true", leaves the resource without pods."""
-    scales_down: bool = True
+    can_scale_down: bool = True
     """Whether the operator accepts a lower number of replicas."""
 
     @property
     def read_paths(self) -> dict[str, str]:
         """The path from which each setting is read."""
-        paths = {POD_SPEC: self.pod_spec, **self.fields, **self.exact_paths}
+        paths = {POD_SPEC: self.pod_spec_path, **self.setting_paths, **self.exact_paths}
         return {name: path for name, path in paths.items() if path}
 
     def path_of(self, setting: str) -> str:
         """Return the field to name in advice, such as "spec.instances"; empty if it is unknown."""
-        path = self.fields.get(setting, "")
+        path = self.setting_paths.get(setting, "")
         return path and f"spec.{path}"

@@ -110,7 +110,7 @@ class PodReplacement(Record, kw_only=True):
     """A sentence on harm that the operator may do later, while a replacement is Pending."""
     delay: str = ""
     """A note on how long the operator takes to act on a change, while a replacement is Pending."""
-    is_compared: bool = False
+    is_model_verified: bool = False
     """Whether tests/judges/databases compares the simulation with the real operator."""
     ignores_priority: bool = False
     """Whether a pod is not replaced if only its priority class changes."""
@@ -138,13 +138,13 @@ class PodReplacement(Record, kw_only=True):
     """
     passes_waiting_pods: bool = True
     """Whether a stuck pod is replaced even while an outdated Ready pod before it must wait."""
-    bad_health: tuple[tuple[str, Guard], ...] = ()
+    guards_by_bad_health: tuple[tuple[str, Guard], ...] = ()
     """The values of `status.health` at which Ready pods are not replaced, each with its guard."""
     good_health: str = ""
     """The value of `status.health` at which any pod may be replaced."""
     guards_annotation: str = ""
     """The annotation of the resource that lists the guards to switch off; "*" means all."""
-    guards_off: frozenset[Guard] = frozenset()
+    disabled_guards: frozenset[Guard] = frozenset()
     """The guards that one resource has switched off. A simulation sets this in its own copy."""
     assumption: str = "the application stays healthy"
     """A clause for the user on what the operator checks before a restart, but no snapshot shows."""
@@ -155,7 +155,7 @@ class PodReplacement(Record, kw_only=True):
         names = {name.strip() for name in value.split(",")}
         return frozenset(guard for guard in Guard if guard in names or "*" in names)
 
-    def rank_of(self, labels: Mapping[str, str]) -> int:
+    def role_index_of(self, labels: Mapping[str, str]) -> int:
         """Return the index in `roles` of the role of a pod with these labels.
 
         If several roles match, the last one applies. If none does, a role without labels applies.
@@ -202,7 +202,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
         highest_first=True,
         hold=HoldSetting("primaryUpdateStrategy", "supervised"),
         stuck=StuckPod.UNSCHEDULABLE,
-        is_compared=True,
+        is_model_verified=True,
         ignores_priority=True,
         init_containers_follow=True,
         stops_for_major_version=True,
@@ -229,14 +229,14 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
             *("ingest", "ml", "remote_cluster_client", "transform"),
         ),
         stuck=StuckPod.ANY,
-        is_compared=True,
+        is_model_verified=True,
         init_containers_follow=True,
         refuses_downgrade=True,
         upgrades_from=((7, 17), (8, 18)),
         validates_pods=True,
         tier_order=tuple(_eck_roles("data", f"data_{tier}") for tier in _COLDEST_FIRST),
         quorum=3,
-        bad_health=(
+        guards_by_bad_health=(
             ("red", Guard.UNHEALTHY),
             ("unknown", Guard.UNHEALTHY),
             ("yellow", Guard.DEGRADED),
@@ -251,7 +251,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
             Role("replica"),
             Role("primary", (("spilo-role", "master"), ("spilo-role", "primary"))),
         ),
-        is_compared=True,
+        is_model_verified=True,
         risk_when_stuck=(
             "from 2.0, Zalando's operator may replace an old replica at each sync, stuck or not"
         ),
@@ -288,7 +288,7 @@ ROLE_LABELS: Final = frozenset(
 GUARD_WORDS: Final = frozenset(
     {
         *map(str, Guard),
-        *(word for row in REPLACEMENTS.values() for word, _ in row.bad_health),
+        *(word for row in REPLACEMENTS.values() for word, _ in row.guards_by_bad_health),
         *(row.good_health for row in REPLACEMENTS.values() if row.good_health),
     }
 )
@@ -315,9 +315,9 @@ def replacement_of(group: str, kind: str) -> PodReplacement | None:
 class RestartGroup(Record):
     """A rule that finds the pods of a namespace that restart together, such as a Ray cluster."""
 
-    labels: tuple[str, ...]
+    shared_label_keys: tuple[str, ...]
     """The keys of the labels whose values the pods of a group share."""
-    leader: tuple[str, str] | None = None
+    leader_label: tuple[str, str] | None = None
     """The label of the only pod whose loss restarts the group; None if any pod's loss does."""
     certain: bool = True
     """Whether the group always restarts. If not, it depends on settings that are not read."""

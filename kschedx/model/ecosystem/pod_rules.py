@@ -21,16 +21,16 @@ Amounts = Mapping[str, Mapping[str, str]]
 class GeneratedAntiAffinity(Record):
     """The fields from which an operator generates an anti-affinity term among its pods."""
 
-    enabled: str
+    enabled_path: str
     """The flag that turns the term off if it is false; empty if there is always a term."""
-    type: str
+    type_path: str
     """The field that decides whether the term is required or preferred."""
-    topology_key: str
+    topology_key_path: str
     """The field with the term's topology key. Without a value there, the key is the hostname."""
-    selects: tuple[str, ...]
+    selector_label_keys: tuple[str, ...]
     """The keys of the labels in the term's selector."""
-    required: tuple[str | bool | None, ...] = ("required",)
-    """The values of `type` with which the term is required."""
+    required_type_values: tuple[str | bool | None, ...] = ("required",)
+    """The values of `type_path` with which the term is required."""
     in_every_pod: bool = True
     """Whether a running pod shows the term. Rook drops it once it has chosen a mon's node."""
 
@@ -38,13 +38,13 @@ class GeneratedAntiAffinity(Record):
 class ZoneRule(Record):
     """A field for zone awareness, with which an operator requires nodes that have a zone label."""
 
-    field: str
+    enabling_path: str
     """The field that turns zone awareness on by being there."""
-    key: str
+    label_key_path: str
     """The field with the label's key. The default is the usual label of zones."""
-    values: str = ""
+    zones_path: str = ""
     """The field that lists the allowed zones; empty if any zone will do."""
-    spreads_by: tuple[str, ...] = ()
+    spread_label_keys: tuple[str, ...] = ()
     """The keys of the labels that a generated spread constraint selects."""
 
 
@@ -70,69 +70,69 @@ class PodRules(Record):
     means that the kind has no such field.
     """
 
-    container: str = ""
+    main_container_name: str = ""
     """The name of the main container, which gets the resource's `resources`."""
-    prefix: str = "{name}"
+    name_prefix: str = "{name}"
     """The pods' names without their number."""
-    first_number: int = 0
+    first_ordinal: int = 0
     """The number at the end of the first pod's name."""
     labels: Mapping[str, str] = field(default_factory=dict)
     """The labels that the operator sets, and that affinity or spread rules commonly select."""
     roles: RoleLabels | None = None
     part_label: str = ""
     """The key in `labels` that tells the sets of pods apart."""
-    other_label: str = ""
+    other_part_label: str = ""
     """The key of a label that shows that a pod belongs to another set."""
     tied_to: Literal["", "nodes", "disks"] = ""
     """What decides the nodes of the pods, if the scheduler does not."""
     part_names: Mapping[str, str] = field(default_factory=dict)
     """The name of a set by its field, where the two differ."""
-    replicas: Mapping[str, int] = field(default_factory=dict)
+    default_replicas: Mapping[str, int] = field(default_factory=dict)
     """The number of pods if the resource states none, by the field of the set.
 
     Otherwise it is 1.
     """
-    at_least: tuple[str | int, ...] = ()
+    min_replicas_sources: tuple[str | int, ...] = ()
     """The fields or numbers that raise the number of pods, such as an autoscaler's minimum."""
-    at_most: str = ""
+    max_replicas_path: str = ""
     """The field that caps the number of pods, such as an autoscaler's maximum."""
-    doubled_by: str = ""
+    standby_flag_path: str = ""
     """The flag that gives each pod a standby."""
-    multiplied_by: str = ""
+    multiplier_path: str = ""
     """The field that multiplies the number of pods, such as Prometheus's shards."""
-    multiplier_at_most: str = ""
-    """The field that caps the factor in `multiplied_by`."""
+    max_multiplier_path: str = ""
+    """The field that caps the factor in `multiplier_path`."""
     may_keep_shards: bool = False
-    """Whether the operator may keep the pods of removed shards when `multiplied_by` is lowered."""
+    """Whether the operator may keep the pods of removed shards when `multiplier_path` is lowered."""
     default_resources: Amounts = field(default_factory=dict)
     """The main container's resources if the custom resource states none."""
     adds_container: bool = False
-    """Whether the operator adds `container`, so that all stated containers are sidecars."""
+    """Whether the operator adds `main_container_name`, so that all stated containers are sidecars."""
     resources_in_pod_spec: bool = False
     """Whether a fix puts resources into the embedded pod spec, which older operators need."""
     pod_spec_overrides: bool = False
     """Whether the embedded pod spec or containers are a strategic merge patch of other fields."""
     has_default_toleration: bool = False
     """Whether a resource without tolerations gets one from the operator's configuration."""
-    memory_floor: str = ""
+    memory_floor_path: str = ""
     """The field with a memory size below which the operator's webhook refuses a request."""
     checks_limits: bool = False
     """Whether the operator's webhook refuses a request above its limit."""
-    choices: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    allowed_values: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The only values that the API server or the webhook accepts, by field."""
     needs_a_replica: bool = False
     """Whether 0 replicas are invalid."""
     zones: ZoneRule | None = None
     empty_resources_count: bool = False
     """Whether `resources: {}` means no requests, and not `default_resources`."""
-    amounts: Mapping[str, str] = field(default_factory=dict)
+    request_paths: Mapping[str, str] = field(default_factory=dict)
     """The fields from which requests are computed, each with the resource's name or its prefix."""
-    formulas: tuple[Formula, ...] = ()
-    memory_overhead: str = ""
-    """The field whose size is added to the memory of `amounts`."""
-    device: str = ""
+    formula_notes: tuple[Formula, ...] = ()
+    memory_overhead_path: str = ""
+    """The field whose size is added to the memory of `request_paths`."""
+    device_path: str = ""
     """The field with the `name` and the `quantity` of an extended resource."""
-    steps: tuple[str, ...] = ()
+    step_list_paths: tuple[str, ...] = ()
     """The lists whose items become containers, unless the pod has resources as a whole.
 
     They are keys of the kind's `OwnerKind.other_paths`.
@@ -140,29 +140,29 @@ class PodRules(Record):
     anti_affinity: GeneratedAntiAffinity | None = None
     shared_part: str = ""
     """A part that has no pods, and whose placement applies to all sets, such as Rook's "all"."""
-    unshared_by: str = ""
+    skip_shared_part_path: str = ""
     """The flag with which `shared_part` does not apply."""
-    inherits: tuple[str, ...] = ()
+    inherits_from_parts: tuple[str, ...] = ()
     """The other parts whose settings apply unless the set has its own. "" is the spec itself."""
-    optional: tuple[str, ...] = ()
+    optional_parts: tuple[str, ...] = ()
     """The sets that have no pods if their field is absent."""
     rules_by_part: Mapping[str, PodRules] = field(default_factory=dict)
     """The rules of each set that has its own, by its field."""
-    child: tuple[str, str, str] | None = None
+    child_resource: tuple[str, str, str] | None = None
     """The resource that the operator creates to own the pods, such as a RayJob's RayCluster.
 
     It is given as (API group, kind, pattern). The child's name is this resource's name, followed by
     text that matches the pattern.
     """
-    own_template: str = ""
+    own_template_path: str = ""
     """The field without which the resource inherits the placement of its parent resource."""
-    idle: tuple[tuple[str, str | bool | None], ...] = ()
+    no_pods_when: tuple[tuple[str, str | bool | None], ...] = ()
     """The fields and values with which the resource has no pods."""
-    suspended: tuple[tuple[str, str | bool], ...] = ()
+    suspended_when: tuple[tuple[str, str | bool], ...] = ()
     """The fields and values with which the resource has no pods until someone resumes it."""
-    not_modelled: tuple[str, ...] = ()
+    unmodelled_paths: tuple[str, ...] = ()
     """The fields with which, if any is set, kschedx cannot derive the pods."""
-    left_out: str = ""
+    omission_text: str = ""
     """A phrase for the user on which pods or settings kschedx does not derive."""
 
     def default_of(self, setting: str, in_pod: Any) -> Any:

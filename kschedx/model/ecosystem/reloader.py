@@ -60,7 +60,9 @@ def restart_rule(item: Rollable, kind: str, name: str, changed: ObjectMeta) -> R
 
     `kind`, `name` and the metadata `changed` are those of the ConfigMap or Secret.
     """
-    if RELOADER_IGNORE.is_in(changed) or name in RELOADER_EXCLUDED[kind].words(item.metadata):
+    if RELOADER_IGNORE.is_enabled_in(changed) or name in RELOADER_EXCLUDED[kind].values_in(
+        item.metadata
+    ):
         return RestartRule()
     auto_for_kind = RELOADER_AUTO_FOR[kind]
     name_patterns = RELOADER_PATTERNS[kind]
@@ -68,8 +70,12 @@ def restart_rule(item: Rollable, kind: str, name: str, changed: ObjectMeta) -> R
     # Reloader reads the pod template only if the workload itself has none of these annotations.
     is_annotated = any(option.key in item.metadata.annotations for option in options)
     metadata = item.metadata if is_annotated else item.template.metadata
-    is_search_match = RELOADER_SEARCH.is_in(metadata) and RELOADER_MATCH.is_in(changed)
+    is_search_match = RELOADER_SEARCH.is_enabled_in(metadata) and RELOADER_MATCH.is_enabled_in(
+        changed
+    )
     return RestartRule(
-        if_used=RELOADER_AUTO.is_in(metadata) or auto_for_kind.is_in(metadata) or is_search_match,
-        patterns=tuple(f"^{pattern}$" for pattern in name_patterns.words(metadata)),
+        if_used=RELOADER_AUTO.is_enabled_in(metadata)
+        or auto_for_kind.is_enabled_in(metadata)
+        or is_search_match,
+        patterns=tuple(f"^{pattern}$" for pattern in name_patterns.values_in(metadata)),
     )

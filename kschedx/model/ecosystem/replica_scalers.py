@@ -14,9 +14,9 @@ class ReplicaScaler(NamedTuple):
     """A kind of object that sets the lowest and the highest number of replicas of a workload."""
 
     kind: str
-    minimum: str
+    min_replicas_path: str
     """The path of the field with the lowest number of replicas."""
-    maximum: str
+    max_replicas_path: str
     """The path of the field with the highest number of replicas."""
     starts_from_zero: bool = False
     """Whether the scaler scales up a workload with 0 replicas. A plain HPA leaves that alone."""

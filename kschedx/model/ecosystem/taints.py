@@ -134,7 +134,7 @@ class TaintPurpose(NamedTuple):
 
     kind: str
     """The kind of node as one word, such as "spot" or "GPU"."""
-    proviso: str = ""
+    safe_if_clause: str = ""
     """When a pod may safely tolerate the taint, such as "if its images are built for arm64"."""
     reserved_for: str = ""
     """The pods for which the node is reserved, such as "system pods".

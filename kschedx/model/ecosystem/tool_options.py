@@ -35,7 +35,7 @@ class Syntax(Record):
     ignores_case: bool = False
     is_boolean: bool = False
 
-    def words(self, text: str) -> list[str]:
+    def split_values(self, text: str) -> list[str]:
         """Split a value into its items, normalized for comparison, and drop the empty ones.
 
         A boolean gives ["true"] or nothing.
@@ -54,32 +54,34 @@ class ToolOption(Record):
     """An annotation or label with which an object tells a tool how to treat it."""
 
     key: str
-    word: str
+    enabling_value: str
     """The value that turns the option on; empty if the value is data, such as a list of names."""
     syntax: Syntax
     places: tuple[str, ...]
     """Where the tool looks for the option: some of `MANIFEST`, `LIVE` and `TEMPLATE`."""
 
     def __str__(self) -> str:
-        return f"{self.key}={self.word}"
+        return f"{self.key}={self.enabling_value}"
 
     @property
     def code(self) -> str:
         """The option's identifier in saved snapshots."""
         return f"{self.syntax.name}:{self}"
 
-    def words(self, metadata: ObjectMeta) -> list[str]:
+    def values_in(self, metadata: ObjectMeta) -> list[str]:
         """Return the parsed items of the value that `metadata` has under this option's key."""
         label = metadata.labels.get(self.key, "") if self.syntax.in_labels else ""
-        return self.syntax.words(metadata.annotations.get(self.key, "")) + self.syntax.words(label)
+        return self.syntax.split_values(
+            metadata.annotations.get(self.key, "")
+        ) + self.syntax.split_values(label)
 
-    def is_in(self, metadata: ObjectMeta) -> bool:
+    def is_enabled_in(self, metadata: ObjectMeta) -> bool:
         """Return whether the metadata turns the option on."""
-        return self.syntax.words(self.word)[0] in self.words(metadata)
+        return self.syntax.split_values(self.enabling_value)[0] in self.values_in(metadata)
 
     def is_inherited(self, metadata: ObjectMeta) -> bool:
         """Return whether only the object's Application or Kustomization states the option."""
-        return self.word in metadata.annotations.get(INHERITED, "").split(",")
+        return self.enabling_value in metadata.annotations.get(INHERITED, "").split(",")
 
 
 _EXACT: Final = Syntax("exact")

@@ -75,10 +75,10 @@ class CustomResource(Object, frozen=True, kw_only=True):
     @property
     def pause_clause(self) -> str:
         """A clause such as "Cluster pg is hibernated (...)"; empty if it is not paused."""
-        return self.paused_as and f"{self.kind} {self.name} is {self.paused_as}"
+        return self.pause_description and f"{self.kind} {self.name} is {self.pause_description}"
 
     @property
-    def paused_as(self) -> str:
+    def pause_description(self) -> str:
         """How the resource is paused, such as "hibernated (KEY: VALUE)"; empty if it is not."""
         for pause in self.owner_kind.pauses:
             # An operator pauses by a label or annotation (the mark), or else by `spec.paused`.
@@ -148,7 +148,7 @@ def _define_subclass(group: str, kind: str) -> Any:
     name = f"{kind}.{group}" if kind in ("DaemonSet", "Service") else kind
     class_variables = {"group": group, "kind": kind}
     # `status.health` is kept only for an operator that is known to wait while it is bad.
-    has_health = REPLACEMENTS.get((group, kind), UNKNOWN_OPERATOR).bad_health
+    has_health = REPLACEMENTS.get((group, kind), UNKNOWN_OPERATOR).guards_by_bad_health
     fields: list[Any] = [("status", HealthStatus | None, None)] if has_health else []
     return msgspec.defstruct(
         name, fields, bases=(CustomResource,), namespace=class_variables, module=__name__
@@ -156,7 +156,9 @@ def _define_subclass(group: str, kind: str) -> Any:
 
 
 TYPES: Final[Mapping[tuple[str, str], type[CustomResource]]] = {
-    key: _define_subclass(*key) for key, owner_kind in OWNER_KINDS.items() if owner_kind.resource
+    key: _define_subclass(*key)
+    for key, owner_kind in OWNER_KINDS.items()
+    if owner_kind.plural_and_version
 }
 """The type of each kind that is read, by (API group, kind)."""
 
@@ -181,7 +183,7 @@ def _kept_paths(group: str, kind: str) -> dict[str, Leaf]:
     leaves |= owner_kind.extra_fields
     leaves |= COMPARED_OPERATORS.get((group, kind), OperatorAdditions()).read_paths
     paths: dict[str, Leaf] = {}
-    parts = owner_kind.parts or ("",)  # without parts, the spec itself describes the pods
+    parts = owner_kind.part_paths or ("",)  # without parts, the spec itself describes the pods
     for part in (*parts, *owner_kind.other_paths):
         part_path = re.sub(r"\[\w+\]", "[]", part)
         if key := key_of_items(part):

@@ -40,11 +40,11 @@ class ManifestField(Record):
     """The position at which the field's key begins."""
     template: str
     """The Helm template that the object was rendered from; empty if the input names none."""
-    before: Hidden[str]
+    text_before: Hidden[str]
     """The text to the left of the field on the same line. Omitted parts are shown as "..."."""
     text: Hidden[str]
     """The key, and the value if that is a scalar on the same line."""
-    after: Hidden[str]
+    text_after: Hidden[str]
     """The text to the right of the field on the same line. Omitted parts are shown as "..."."""
     line: Hidden[int]
     """The line number to print beside the quoted field.
@@ -53,7 +53,7 @@ class ManifestField(Record):
     """
     value: Hidden[str] = ""
     """The value if it is a scalar; else empty."""
-    address: Hidden[Address] = ()
+    path_segments: Hidden[Address] = ()
     """The same path as `path`, as a tuple of keys and indexes."""
     object: Hidden[tuple[str, str, str]] = ("", "", "")
     """The kind, namespace and name of the object that has the field."""

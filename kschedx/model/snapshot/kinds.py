@@ -75,18 +75,18 @@ _NUMEROUS_KINDS: Final = frozenset(
 class Kind(Record, dict=True):
     """A Kubernetes kind, with its Python type, API groups and resource names."""
 
-    source: _Type | DeferredClass[Any]
+    type_or_deferred: _Type | DeferredClass[Any]
     """The Python type, or a placeholder that imports the type when it is first needed."""
     groups: tuple[str, ...]
     """API groups that serve or once served the kind, in any version. "" is the core group."""
     plural: str
-    short: tuple[str, ...] = ()
+    short_names: tuple[str, ...] = ()
     """Short names that kubectl accepts for the kind, such as "po"."""
     namespaced: bool = True
     version: str = "v1"
-    custom: bool = False
+    is_custom: bool = False
     """Whether the kind exists only with a CustomResourceDefinition or a feature gate."""
-    listed: bool = True
+    is_read_from_cluster: bool = True
     """Whether the kind is read from a live cluster, and not only from files."""
     manifest_kind: str = ""
     """The `kind` in manifests if it differs from the type's name, such as "Job" for VolcanoJob."""
@@ -96,7 +96,11 @@ class Kind(Record, dict=True):
     @cached_property
     def type(self) -> _Type:
         """The Python type of the kind's objects. Its module is imported if necessary."""
-        return self.source.value if isinstance(self.source, DeferredClass) else self.source
+        return (
+            self.type_or_deferred.value
+            if isinstance(self.type_or_deferred, DeferredClass)
+            else self.type_or_deferred
+        )
 
     @property
     def type_if_loaded(self) -> _Type:
@@ -104,12 +108,20 @@ class Kind(Record, dict=True):
 
         Use it for comparisons and lookups, to keep the start of the program fast.
         """
-        return self.source.if_loaded if isinstance(self.source, DeferredClass) else self.source
+        return (
+            self.type_or_deferred.if_loaded
+            if isinstance(self.type_or_deferred, DeferredClass)
+            else self.type_or_deferred
+        )
 
     @cached_property
     def name(self) -> str:
         """The name of the kind in kschedx. It is unique: Volcano's Job is "VolcanoJob"."""
-        return self.source.name if isinstance(self.source, DeferredClass) else self.source.kind_name
+        return (
+            self.type_or_deferred.name
+            if isinstance(self.type_or_deferred, DeferredClass)
+            else self.type_or_deferred.kind_name
+        )
 
     @cached_property
     def is_kept_whole(self) -> bool:
@@ -129,9 +141,9 @@ class Kind(Record, dict=True):
     @property
     def resource(self) -> str:
         """The resource name for kubectl. For custom resources it includes the API group."""
-        return f"{self.plural}.{self.groups[0]}" if self.custom else self.plural
+        return f"{self.plural}.{self.groups[0]}" if self.is_custom else self.plural
 
-    def path(self, version: str = "", namespace: str = "") -> str:
+    def list_url_path(self, version: str = "", namespace: str = "") -> str:
         """Return the URL path that lists all objects of this kind, or those in a namespace."""
         group = self.groups[0]
         version = version or self.version
@@ -159,33 +171,35 @@ _VOLCANO: Final = ("scheduling.volcano.sh",)
 def _kind_of_custom_resource(group: str, kind: str) -> Kind:
     """Return the Kind of an operator's custom resource, from its entry in `OWNER_KINDS`."""
     owner_kind = OWNER_KINDS[group, kind]
-    plural, _, version = owner_kind.resource.partition("/")
+    plural, _, version = owner_kind.plural_and_version.partition("/")
     return Kind(
         TYPES[group, kind],
         (group,),
         plural,
         owner_kind.short_names,
         version=version,
-        custom=True,
-        listed=owner_kind.listed,
+        is_custom=True,
+        is_read_from_cluster=owner_kind.is_read_from_cluster,
     )
 
 
 OPERATOR_KINDS: Final = tuple(_kind_of_custom_resource(*key) for key in TYPES)
 """The kinds of operators' custom resources, which are read through a table of their fields."""
-_kueue_kind: Final = partial(Kind, groups=(KUEUE_GROUP,), version="v1beta2", custom=True)
+_kueue_kind: Final = partial(Kind, groups=(KUEUE_GROUP,), version="v1beta2", is_custom=True)
 KUEUE: Final = (
     _kueue_kind(
         optional.KUEUE_WORKLOAD,
         plural="workloads",
-        short=("kwl", "wl", "workload"),
+        short_names=("kwl", "wl", "workload"),
         manifest_kind="Workload",
     ),
-    _kueue_kind(optional.LOCAL_QUEUE, plural="localqueues", short=("lq",)),
-    _kueue_kind(optional.CLUSTER_QUEUE, plural="clusterqueues", short=("cq",), namespaced=False),
+    _kueue_kind(optional.LOCAL_QUEUE, plural="localqueues", short_names=("lq",)),
+    _kueue_kind(
+        optional.CLUSTER_QUEUE, plural="clusterqueues", short_names=("cq",), namespaced=False
+    ),
     _kueue_kind(optional.COHORT, plural="cohorts", namespaced=False),
     _kueue_kind(
-        optional.RESOURCE_FLAVOR, plural="resourceflavors", short=("rf",), namespaced=False
+        optional.RESOURCE_FLAVOR, plural="resourceflavors", short_names=("rf",), namespaced=False
     ),
     _kueue_kind(
         optional.WORKLOAD_PRIORITY_CLASS, plural="workloadpriorityclasses", namespaced=False
@@ -220,19 +234,25 @@ ALL: Final[tuple[Kind, ...]] = (
     Kind(optional.RESOURCE_CLAIM_TEMPLATE, _DEVICES, "resourceclaimtemplates"),
     Kind(optional.RESOURCE_SLICE, _DEVICES, "resourceslices", namespaced=False),
     Kind(optional.DEVICE_CLASS, _DEVICES, "deviceclasses", namespaced=False),
-    Kind(NodePool, _KARPENTER, "nodepools", namespaced=False, custom=True),
-    Kind(NodeClaim, _KARPENTER, "nodeclaims", namespaced=False, custom=True),
+    Kind(NodePool, _KARPENTER, "nodepools", namespaced=False, is_custom=True),
+    Kind(NodeClaim, _KARPENTER, "nodeclaims", namespaced=False, is_custom=True),
     Kind(
         EC2NodeClass,
         ("karpenter.k8s.aws",),
         "ec2nodeclasses",
         ("ec2nc", "ec2ncs"),
         namespaced=False,
-        custom=True,
+        is_custom=True,
     ),
-    Kind(optional.POD_GROUP, _VOLCANO, "podgroups", ("pg",), version="v1beta1", custom=True),
+    Kind(optional.POD_GROUP, _VOLCANO, "podgroups", ("pg",), version="v1beta1", is_custom=True),
     Kind(
-        optional.QUEUE, _VOLCANO, "queues", ("q",), namespaced=False, version="v1beta1", custom=True
+        optional.QUEUE,
+        _VOLCANO,
+        "queues",
+        ("q",),
+        namespaced=False,
+        version="v1beta1",
+        is_custom=True,
     ),
     Kind(
         optional.VOLCANO_JOB,
@@ -240,7 +260,7 @@ ALL: Final[tuple[Kind, ...]] = (
         "jobs",
         ("vcjob", "vj"),
         version="v1alpha1",
-        custom=True,
+        is_custom=True,
         manifest_kind="Job",
     ),
     Kind(
@@ -250,17 +270,31 @@ ALL: Final[tuple[Kind, ...]] = (
         ("cm",),
         only_names=(VOLCANO_CONFIG_MAP, STATUS_CONFIG_MAP, KUEUE_CONFIG_MAP),
     ),
-    Kind(ArgoRollout, ("argoproj.io",), "rollouts", ("ro",), version="v1alpha1", custom=True),
+    Kind(ArgoRollout, ("argoproj.io",), "rollouts", ("ro",), version="v1alpha1", is_custom=True),
     Kind(optional.DEVICE_TAINT_RULE, _DEVICES, "devicetaintrules", namespaced=False),
     Kind(
-        KubePodGroup, _GANGS, "podgroups", version="v1beta1", custom=True, manifest_kind="PodGroup"
+        KubePodGroup,
+        _GANGS,
+        "podgroups",
+        version="v1beta1",
+        is_custom=True,
+        manifest_kind="PodGroup",
     ),
     Kind(
-        KubeWorkload, _GANGS, "workloads", version="v1alpha1", custom=True, manifest_kind="Workload"
+        KubeWorkload,
+        _GANGS,
+        "workloads",
+        version="v1alpha1",
+        is_custom=True,
+        manifest_kind="Workload",
     ),
-    Kind(CloneSet, _KRUISE, "clonesets", ("clone",), version="v1alpha1", custom=True),
-    Kind(AdvancedStatefulSet, _KRUISE, "statefulsets", ("asts",), version="v1beta1", custom=True),
-    Kind(LeaderWorkerSet, ("leaderworkerset.x-k8s.io",), "leaderworkersets", ("lws",), custom=True),
+    Kind(CloneSet, _KRUISE, "clonesets", ("clone",), version="v1alpha1", is_custom=True),
+    Kind(
+        AdvancedStatefulSet, _KRUISE, "statefulsets", ("asts",), version="v1beta1", is_custom=True
+    ),
+    Kind(
+        LeaderWorkerSet, ("leaderworkerset.x-k8s.io",), "leaderworkersets", ("lws",), is_custom=True
+    ),
     Kind(Event, (*_CORE, "events.k8s.io"), "events", ("ev",)),
     Kind(
         HorizontalPodAutoscaler,
@@ -286,7 +320,7 @@ ALL: Final[tuple[Kind, ...]] = (
         _ADMISSION,
         "mutatingadmissionpolicies",
         namespaced=False,
-        custom=True,
+        is_custom=True,
     ),
     Kind(ValidatingAdmissionPolicy, _ADMISSION, "validatingadmissionpolicies", namespaced=False),
     Kind(
@@ -294,10 +328,10 @@ ALL: Final[tuple[Kind, ...]] = (
         ("autoscaling.k8s.io",),
         "verticalpodautoscalers",
         ("vpa",),
-        custom=True,
+        is_custom=True,
     ),
-    Kind(PodMetrics, ("metrics.k8s.io",), "pods", version="v1beta1", custom=True),
-    Kind(OtherObject, ("kschedx.io",), "otherobjects", custom=True, listed=False),
+    Kind(PodMetrics, ("metrics.k8s.io",), "pods", version="v1beta1", is_custom=True),
+    Kind(OtherObject, ("kschedx.io",), "otherobjects", is_custom=True, is_read_from_cluster=False),
     *KUEUE,
     *OPERATOR_KINDS,
 )
@@ -314,11 +348,13 @@ _ALWAYS_READ_GROUPS: Final = (
 
 def _is_add_on(kind: Kind) -> bool:
     """Return whether a kind may be missing from an older snapshot file or RBAC role."""
-    if kind.source is PodMetrics:  # metrics are optional, so no input counts as lacking them
+    if (
+        kind.type_or_deferred is PodMetrics
+    ):  # metrics are optional, so no input counts as lacking them
         return False
     return (
-        (kind.custom and kind.groups[0] not in _ALWAYS_READ_GROUPS)
-        or kind.source in (HorizontalPodAutoscaler, CronJob, Lease, ServiceAccount)
+        (kind.is_custom and kind.groups[0] not in _ALWAYS_READ_GROUPS)
+        or kind.type_or_deferred in (HorizontalPodAutoscaler, CronJob, Lease, ServiceAccount)
         or kind.groups == _ADMISSION
     )
 
@@ -326,7 +362,9 @@ def _is_add_on(kind: Kind) -> bool:
 ADD_ONS: Final = tuple(filter(_is_add_on, ALL))
 """The kinds that an older snapshot file or an older RBAC role for kschedx may not cover."""
 DEVICE_KINDS: Final = tuple(kind for kind in ALL if kind.groups == _DEVICES)
-_IMPORTED_TYPES: Final = tuple(kind.source for kind in ALL if isinstance(kind.source, type))
+_IMPORTED_TYPES: Final = tuple(
+    kind.type_or_deferred for kind in ALL if isinstance(kind.type_or_deferred, type)
+)
 """The Python types of the kinds, except those that are imported on demand."""
 WORKLOADS: Final = tuple(
     sorted(
@@ -369,7 +407,7 @@ To ask whether a type has a Kind, use `BY_NAME`.
 ROLLABLE_KINDS: Final = "Deployment, StatefulSet, DaemonSet or operator's workload"
 """The kinds with rollouts, for messages. Naming each custom kind would make these too long."""
 WORKLOAD_WORDS: Final = tuple(
-    (*BY_TYPE[kind].short, kind.kind_name.lower())[0] for kind in WORKLOADS
+    (*BY_TYPE[kind].short_names, kind.kind_name.lower())[0] for kind in WORKLOADS
 )
 """The shortest name that kubectl accepts for each workload kind, such as "deploy"."""
 _BY_GROUP: Final[dict[tuple[str, str], Kind]] = {
@@ -381,11 +419,11 @@ _BY_GROUP: Final[dict[tuple[str, str], Kind]] = {
 def _index_by_kubectl_name() -> dict[str, Kind]:
     # If several kinds share a name, such as "jobs", kubectl means the built-in kind, or else the
     # first one. Later entries overwrite earlier ones, so those kinds must come last.
-    custom = [kind for kind in reversed(ALL) if kind.custom]
-    built_in = [kind for kind in reversed(ALL) if not kind.custom]
+    custom = [kind for kind in reversed(ALL) if kind.is_custom]
+    built_in = [kind for kind in reversed(ALL) if not kind.is_custom]
     index: dict[str, Kind] = {}
     for kind in (*custom, *built_in):
-        for word in (kind.name.lower(), kind.plural, *kind.short):
+        for word in (kind.name.lower(), kind.plural, *kind.short_names):
             index[word] = kind
     return index
 

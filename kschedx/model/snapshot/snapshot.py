@@ -42,7 +42,7 @@ ASKED: Final = "kschedx.io/asked"
 So a kind that is newer than the file does not count as absent from the cluster.
 """
 LACKS_WARNINGS: Final = "kschedx.io/lacks-warnings"
-"""Stores `Snapshot.lacks_warnings`."""
+"""Stores `Snapshot.lacks_warning_events`."""
 LACKS_PODS: Final = "kschedx.io/lacks-pods"
 """Stores `Snapshot.lacks_pods`."""
 SWITCHES: Final = "kschedx.io/switches"
@@ -160,11 +160,11 @@ class ConfigContents(Record):
     """
 
     exists: bool = True
-    keys: dict[str, bool] = field(default_factory=dict)
+    presence_by_key: dict[str, bool] = field(default_factory=dict)
     """The keys of the data that the change has written (True) or removed (False)."""
     keeps_other_keys: bool | None = True
     """Whether the object keeps the keys that are not in `keys`; None if that is not known."""
-    is_assumed: bool = False
+    assumes_all_keys: bool = False
     """Whether the object is assumed to have all keys that pods need, as if an operator made it."""
     binary_keys: frozenset[str] = frozenset()
     """The keys that the change has written in `binaryData`."""
@@ -176,7 +176,7 @@ class ConfigContents(Record):
         """Whether the change may have deleted the object, or removed one of its keys."""
         if self.is_new:
             return False
-        return not (self.exists and self.keeps_other_keys and all(self.keys.values()))
+        return not (self.exists and self.keeps_other_keys and all(self.presence_by_key.values()))
 
 
 class Snapshot(Record):
@@ -189,17 +189,17 @@ class Snapshot(Record):
 
     If so, a kind that is missing from the snapshot has no objects in the cluster either.
     """
-    unread: frozenset[str] = frozenset()
+    unreadable_kinds: frozenset[str] = frozenset()
     """Kinds that could not be read, because they are forbidden or not served.
 
     Their objects are unknown even if `complete` is True.
     """
-    not_asked: frozenset[str] = frozenset()
+    unrequested_kinds: frozenset[str] = frozenset()
     """Kinds that were not looked for, so that `complete` does not apply to them.
 
     Either the command did not need them, or the file was saved before kschedx read these kinds.
     """
-    read_in: Mapping[type[Object], frozenset[str]] | None = None
+    namespaces_read: Mapping[type[Object], frozenset[str]] | None = None
     """The namespaces in which each kind was read.
 
     By default, these are the namespaces that have objects of the kind when the snapshot is created.
@@ -227,7 +227,7 @@ class Snapshot(Record):
     """
     may_lack_fields: bool = False
     """Whether the input may omit fields that the real objects have, as an older snapshot does."""
-    lacks_switches: bool = False
+    lacks_injector_annotations: bool = False
     """Whether the annotations for sidecar injectors are missing, as in an older snapshot."""
     lacks_history: bool = False
     """Whether the times and earlier values of recent changes are missing.
@@ -236,29 +236,31 @@ class Snapshot(Record):
     """
     lacks_pods: bool = False
     """Whether the input evidently has only some of the cluster's pods."""
-    lacks_warnings: bool = False
+    lacks_warning_events: bool = False
     """Whether some Warning events are missing, because there were too many for one request."""
     other_config_maps: frozenset[str] = frozenset()
     """The keys of the ConfigMaps in the input files whose data kschedx ignores. Not saved."""
-    dry_runs: Mapping[bytes, Any] | None = None
+    dry_run_answers: Mapping[bytes, Any] | None = None
     """The real API server's answers to dry runs, by request; None without --dry-run=server."""
-    next_pods: Mapping[tuple[str, str, str], Any] = field(default_factory=dict)
+    next_pod_dry_runs: Mapping[tuple[str, str, str], Any] = field(default_factory=dict)
     """By workload, the `DryRunResult` of creating one more pod from its unchanged template."""
-    read_keys: Mapping[tuple[str, str, str], frozenset[str] | None] = field(default_factory=dict)
+    config_data_keys: Mapping[tuple[str, str, str], frozenset[str] | None] = field(
+        default_factory=dict
+    )
     """The data keys of the objects that --read-keys has read, by kind, namespace and name.
 
     None means that the object does not exist.
     """
     immutable_objects: frozenset[tuple[str, str, str]] = frozenset()
-    """The objects in `read_keys` that have `immutable: true`, and so cannot get another key."""
+    """The objects in `config_data_keys` that have `immutable: true`, and so cannot get another key."""
     may_gain_objects: frozenset[str] = frozenset()
     """The namespaces in which a change starts a Job or an operator, which may create Secrets."""
-    rewritten: Mapping[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
+    written_configs: Mapping[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
     """The Secrets and ConfigMaps that a simulated change writes, by kind, namespace and name.
 
     An empty name stands for all other objects of the kind in that namespace.
     """
-    assumed_nodes: int = 0
+    invented_node_count: int = 0
     """For the cluster that `check --no-cluster` invents, the nodes per type; 0 for a real one."""
     has_what_if_changes: bool = False
     """Whether `--with`, `--without` or `--add-nodes` added or removed objects.
@@ -271,7 +273,7 @@ class Snapshot(Record):
     """The kind, namespace and name of each object that `--without` removed."""
     what_if_nodes: frozenset[str] = frozenset()
     """The names of the nodes that `--add-nodes` added."""
-    as_stored: bool = False
+    is_from_api_server: bool = False
     """Whether all objects come straight from an API server, which defaulted and admitted them."""
     notes: tuple[str, ...] = ()
     """Notes for the user from loading, such as about duplicate objects and skipped kinds."""
@@ -281,28 +283,28 @@ class Snapshot(Record):
     """The `notes` that cannot change an answer. Only --verbose prints them."""
     sources: Mapping[tuple[type[Object], str], Source] = field(default_factory=dict)
     """The file and line from which each object was read, by its type and key."""
-    originals: Mapping[tuple[type[Object], str], Original] = field(default_factory=dict)
+    original_documents: Mapping[tuple[type[Object], str], Original] = field(default_factory=dict)
     """The objects with all their fields, by type and key. Most kinds have them.
 
     They serve for comparisons with manifests. They are never saved, because they may contain
     secrets.
     """
-    unread_objects: Mapping[tuple[str, str, str], Original] = field(default_factory=dict)
+    untyped_objects: Mapping[tuple[str, str, str], Original] = field(default_factory=dict)
     """A dump's objects of kinds that kschedx has no type for, by kind, namespace and name.
 
     A custom kind is named "KIND.GROUP". These objects are never saved. A command that writes no
     object keeps only the ConfigMaps and Secrets.
     """
-    unknown: Mapping[tuple[type[Object], str], frozenset[str]] = field(default_factory=dict)
+    unknown_fields: Mapping[tuple[type[Object], str], frozenset[str]] = field(default_factory=dict)
     """The fields that the input, such as pasted output of kubectl, does not show of an object.
 
     The key is the object's type and key. `unknown_fields.py` has the names of the fields.
     """
-    as_read: Snapshot | None = None
+    before_changes: Snapshot | None = None
     """The cluster before any fix or simulation; its pods show what admission adds to new pods."""
 
     def __post_init__(self) -> None:
-        if self.read_in is not None:
+        if self.namespaces_read is not None:
             return
         namespaces_by_kind: dict[type[Object], frozenset[str]] = {}
         for kind, items in self.objects.items():
@@ -310,10 +312,10 @@ class Snapshot(Record):
                 namespaces_by_kind[kind] = frozenset(
                     item.metadata.namespace for item in items.values()
                 )
-        force_setattr(self, "read_in", namespaces_by_kind)
+        force_setattr(self, "namespaces_read", namespaces_by_kind)
 
     def __repr__(self) -> str:
-        """Show the objects and notes, but not `originals`, which may contain secrets."""
+        """Show the objects and notes, but not `original_documents`, which may contain secrets."""
         return f"Snapshot(objects={self.objects!r}, notes={self.notes!r})"
 
     def all(self, kind: type[T]) -> Mapping[str, T]:
@@ -326,9 +328,9 @@ class Snapshot(Record):
     def in_namespace(self, kind: type[T], namespace: str) -> Mapping[str, T]:
         return in_namespace(kind, self.all(kind), namespace)
 
-    def never_created(self, kind: type[T]) -> dict[str, T]:
+    def unstored_objects(self, kind: type[T]) -> dict[str, T]:
         """Return a kind's objects that no API server has stored, such as those of manifests."""
-        items = {} if self.as_stored else self.all(kind)
+        items = {} if self.is_from_api_server else self.all(kind)
         return {key: item for key, item in items.items() if not item.metadata.uid}
 
     def custom_resource(
@@ -338,59 +340,59 @@ class Snapshot(Record):
         resource_type = TYPES.get((group, kind))
         return None if resource_type is None else self.get(resource_type, f"{namespace}/{name}")
 
-    def original(self, item: Object) -> dict[str, Any] | None:
+    def original_document(self, item: Object) -> dict[str, Any] | None:
         """Return the object with all its fields as plain values; None if they are not known."""
         return decode_original(self.original_as_read(item))
 
     def original_as_read(self, item: Object) -> Original | None:
         """Return the object's original without decoding it, for a caller that needs only a part."""
-        return self.originals.get((type(item), key_of(item)))
+        return self.original_documents.get((type(item), key_of(item)))
 
-    def unread_object(self, kind: str, namespace: str, name: str) -> dict[str, Any] | None:
+    def untyped_object(self, kind: str, namespace: str, name: str) -> dict[str, Any] | None:
         """Return an object of a kind that kschedx has no type for; None if the input lacks it."""
         # The object may be stored without a namespace, as a custom kind may be cluster-scoped.
-        without_namespace = self.unread_objects.get((kind, "", name))
-        return decode_original(self.unread_objects.get((kind, namespace, name), without_namespace))
+        without_namespace = self.untyped_objects.get((kind, "", name))
+        return decode_original(self.untyped_objects.get((kind, namespace, name), without_namespace))
 
-    def has_listed(self, kind: str, namespace: str) -> bool:
-        """Return whether `unread_objects` can be taken to have all of a kind in a namespace.
+    def has_listed_untyped(self, kind: str, namespace: str) -> bool:
+        """Return whether `untyped_objects` can be taken to have all of a kind in a namespace.
 
         That is so if it has one such object there, or, in a complete snapshot, anywhere.
         """
         namespaces = {
             item_namespace
-            for item_kind, item_namespace, _ in self.unread_objects
+            for item_kind, item_namespace, _ in self.untyped_objects
             if item_kind == kind
         }
         return namespace in namespaces or (self.complete and bool(namespaces))
 
     def has_all_fields(self, item: Object) -> bool:
         """Return whether the object's original is known, and not only what scheduling reads."""
-        return (type(item), key_of(item)) in self.originals
+        return (type(item), key_of(item)) in self.original_documents
 
-    def read(self, kind: type[Object], namespace: str | None = None) -> bool:
+    def was_read(self, kind: type[Object], namespace: str | None = None) -> bool:
         """Return whether this kind was read, in this namespace if one is given.
 
         If it was not, an object that is absent from the snapshot may still exist in the cluster.
         """
-        if kind.kind_name in self.unread:
+        if kind.kind_name in self.unreadable_kinds:
             return False
-        namespaces = (self.read_in or {}).get(kind, frozenset())
-        is_complete = self.complete and kind.kind_name not in self.not_asked
+        namespaces = (self.namespaces_read or {}).get(kind, frozenset())
+        is_complete = self.complete and kind.kind_name not in self.unrequested_kinds
         return is_complete or (bool(namespaces) if namespace is None else namespace in namespaces)
 
-    def contents_of(self, kind: str, namespace: str, name: str) -> ConfigContents | None:
+    def written_config(self, kind: str, namespace: str, name: str) -> ConfigContents | None:
         """Return what a simulated change has made of a Secret or ConfigMap; None if untouched."""
-        for_whole_namespace = self.rewritten.get((kind, namespace, ""))
-        return self.rewritten.get((kind, namespace, name), for_whole_namespace)
+        for_whole_namespace = self.written_configs.get((kind, namespace, ""))
+        return self.written_configs.get((kind, namespace, name), for_whole_namespace)
 
     def unknown_fields_of(self, item: Object) -> frozenset[str]:
         """Return the fields of this object that the input leaves out."""
-        return self.unknown.get((type(item), key_of(item)), frozenset())
+        return self.unknown_fields.get((type(item), key_of(item)), frozenset())
 
     def unknown_fields_in(self, kind: type[Object]) -> frozenset[str]:
         """Return the fields that the input leaves out of any object of this kind."""
-        return _unknown_by_kind(self.unknown).get(kind, frozenset())
+        return _unknown_by_kind(self.unknown_fields).get(kind, frozenset())
 
     def changed_keys(self, kind: type[Object], other: Snapshot) -> list[str]:
         """Return the keys of one kind's objects that `other` has removed, added or replaced."""
@@ -408,7 +410,8 @@ class Snapshot(Record):
         return (
             objects.keys() == other_objects.keys()
             and all(objects[kind] is other_objects[kind] or kind in kinds for kind in objects)
-            and replace(self, objects=other_objects, as_stored=other.as_stored) == other
+            and replace(self, objects=other_objects, is_from_api_server=other.is_from_api_server)
+            == other
         )
 
     def with_objects(self, items: Iterable[Object]) -> Snapshot:
@@ -417,7 +420,7 @@ class Snapshot(Record):
         for item in items:
             new.setdefault(type(item), {})[key_of(item)] = item
         changed = {kind: updated_mapping(self.all(kind), by_key) for kind, by_key in new.items()}
-        return replace(self, objects={**self.objects, **changed}, as_stored=False)
+        return replace(self, objects={**self.objects, **changed}, is_from_api_server=False)
 
     def without_object(self, kind: type[Object], *keys: str) -> Snapshot:
         """Return a snapshot without these objects. Raises KeyError if one does not exist."""

@@ -118,7 +118,7 @@ class YamlDocument(Record):
     value: Any
     line: int
     """Line on which the document begins, counted from 1."""
-    places: dict[int, tuple[int, int]]
+    object_positions: dict[int, tuple[int, int]]
     """Line and column of each mapping that may be an API object, by the mapping's id()."""
 
 

@@ -97,7 +97,7 @@ def render_brief(report: BriefReport, cluster: str = "", what_if: str = "") -> s
     if what_if:
         answer["whatIf"] = _truncate(printable(what_if))
     if report.cut_short:  # a search has stopped at its work limit
-        answer["cutShort"] = as_sentence(report.limit_note)
+        answer["cutShort"] = as_sentence(report.cut_short_clause)
     answer["scheduler"] = report.scheduler_name
     answer["statements"] = []
 

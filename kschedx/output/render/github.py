@@ -45,7 +45,7 @@ def _command(finding: Finding, marks: Sequence[str], *, fails: bool) -> str:
     A finding that `fails` the check is an error, so that a failed job shows what has failed it.
     """
     properties = {"title": f"{finding.rule}: {finding.object}"}
-    place = finding.points_at
+    place = finding.reported_position
     if place is not None:
         properties["file"] = place.file
         if place.line:

@@ -97,7 +97,7 @@ def _why_not_checked(report: CheckReport, name: ObjectName, findings: Sequence[F
 
 
 def _describe_finding(finding: Finding) -> str:
-    place = [f"at {finding.points_at}"] if finding.points_at is not None else []
+    place = [f"at {finding.reported_position}"] if finding.reported_position is not None else []
     return "\n".join([*finding.lines, *finding.details, *place])
 
 

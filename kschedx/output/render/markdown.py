@@ -77,7 +77,7 @@ def _card_blocks(problem: Problem, *, is_open: bool) -> Iterator[str]:
     yield f"<details{' open' if is_open else ''}><summary>{title}</summary>"
     yield from _position_blocks(problem)
     yield "\n".join(_row_bullets(row for row in card.rows if not row.is_detail))
-    yield from _effect_table(card.table)
+    yield from _effect_table(card.effect_table)
     yield _escape(card.outlook)
     if card.what_to_do:
         yield from _fix_blocks(card.what_to_do)
@@ -106,7 +106,9 @@ def _position_blocks(problem: Problem) -> Iterator[str]:
     else:
         template = f", rendered from {_inline_code(field.template)}" if field.template else ""
         yield f"{_inline_code(problem.position)}{template}"
-        yield "\n".join(_code_block([f"{field.before.lstrip()}{field.text}{field.after}"], "yaml"))
+        yield "\n".join(
+            _code_block([f"{field.text_before.lstrip()}{field.text}{field.text_after}"], "yaml")
+        )
 
 
 def _effect_table(table: EffectTable) -> Iterator[str]:
@@ -119,7 +121,7 @@ def _effect_table(table: EffectTable) -> Iterator[str]:
         if not line.is_detail:
             lines.append(_table_line((*line.cells, line.note)))
     yield "\n".join(lines)
-    yield from (f"- {_escape(sentence)}" for sentence in table.rest)
+    yield from (f"- {_escape(sentence)}" for sentence in table.hidden_line_summaries)
 
 
 def _table_line(cells: Iterable[str]) -> str:

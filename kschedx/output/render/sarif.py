@@ -81,7 +81,7 @@ def _result(finding: Finding, marks: Sequence[str]) -> dict[str, Any]:
         "ruleIndex": _RULE_INDEXES[finding.rule],
         "level": finding.severity.value,
         "message": _message("\n".join((*finding.lines, *marks))),
-        "locations": [_location(finding, finding.points_at)],
+        "locations": [_location(finding, finding.reported_position)],
         # With the fingerprint, a code scanning tool can recognize the finding in a later run.
         "partialFingerprints": {"kschedxFinding/v1": finding.fingerprint},
     }

@@ -66,7 +66,7 @@ class AdmissionExplanation(Record):
     Pods that have to leave before the workload gets quota count as gone. Null if this was not
     checked.
     """
-    nodes_replayed: Hidden[bool] = False
+    was_scheduler_replayed: Hidden[bool] = False
     """Whether the scheduler was replayed, for the workload or for its fixes."""
     replayed_with: str = ""
     """The version of Kueue that was replayed; empty if the admission was not replayed."""

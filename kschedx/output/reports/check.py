@@ -175,7 +175,7 @@ class Problem(Record, FindingTextMixin):
             effects=worst_per_workload(
                 effect for finding in findings for effect in finding.effects
             ),
-            assessment=Assessment.across([finding.assessment for finding in findings]),
+            assessment=Assessment.combine([finding.assessment for finding in findings]),
         )
 
 
@@ -261,7 +261,7 @@ class CheckReport(Report, kw_only=True):
     """The number of findings that are left out because the baseline file lists them."""
     in_base: int = 0
     """The number of findings that are left out because the --base manifests have them too."""
-    known: Hidden[tuple[str, ...]] = ()
+    base_finding_messages: Hidden[tuple[str, ...]] = ()
     """The messages of the findings that `in_base` counts. --details shows them."""
     compared_to_base: bool = False
     not_checked: tuple[ObjectName, ...] = ()
@@ -282,7 +282,7 @@ class CheckReport(Report, kw_only=True):
     """
     limits: Hidden[tuple[str, ...]] = ()
     """The notes on what a verdict does not cover. They are shown even without a finding."""
-    skipped: Hidden[tuple[str, ...]] = ()
+    skipped_input_notes: Hidden[tuple[str, ...]] = ()
     """The notes on input that was skipped because it does not affect scheduling."""
     notes: tuple[str, ...] = ()
     coverage: Coverage | None = None
@@ -320,7 +320,7 @@ class CheckReport(Report, kw_only=True):
         """The findings grouped by their cause, the most severe first."""
         groups: dict[object, list[Finding]] = {}
         for index, finding in enumerate(self.findings):
-            cause = finding.cause if finding.shared_cause is None else finding.shared_cause
+            cause = finding.cause if finding.shared_cause_key is None else finding.shared_cause_key
             # An empty cause concerns only one object, so its finding gets a group of its own.
             key = (finding.severity, finding.rule, cause) if finding.cause else index
             if not finding.cause and (place := _place_of_invalid_value(finding)):
@@ -339,7 +339,7 @@ class CheckReport(Report, kw_only=True):
         reported = {finding.object for finding in self.findings}
         # An object that is not checked leaves a doubt, even if no finding about it is reported.
         unreported_doubts = _doubts_about(name for name in self.not_checked if name not in reported)
-        combined = Assessment.across(
+        combined = Assessment.combine(
             [*(finding.assessment for finding in self.findings), unreported_doubts]
         )
         return replace(combined, assumptions=self.assumptions)
@@ -351,7 +351,7 @@ class CheckReport(Report, kw_only=True):
         There are none without --fail-on risk. The doubts that --accept names are left out.
         """
         # These objects have a finding that already says that it is unknown if they get their pods.
-        reported = {finding.object for finding in self.findings if finding.leaves_unchecked}
+        reported = {finding.object for finding in self.findings if finding.leaves_object_unchecked}
         hidden = (name for name in self.not_checked if self.fail_on_risk and name not in reported)
         return without_accepted(_doubts_about(hidden), self.strictness.accepted)
 
@@ -362,7 +362,7 @@ class CheckReport(Report, kw_only=True):
         --accept is not suggested if an error fails the check, because an error should be corrected.
         """
         assessments = [finding.assessment for finding in self.failing_findings]
-        failing = Assessment.across([*assessments, self._failing_doubts])
+        failing = Assessment.combine([*assessments, self._failing_doubts])
         has_error = any(finding.severity is Severity.ERROR for finding in self.failing_findings)
         first_fixes = (finding.fixes[0] for finding in self.failing_findings if finding.fixes)
         return self.strictness.remarks(self.assessment, None if has_error else failing, first_fixes)
@@ -382,7 +382,7 @@ class CheckReport(Report, kw_only=True):
             start = "Passed with"
             parts = self._result_text, capitalized(self._uncertainty_text), coverage, excluded
         else:
-            start = f"{self.assessment.verdict.word}:"
+            start = f"{self.assessment.verdict.headline_word}:"
             parts = self._uncertainty_text, self._result_text, coverage, excluded
         return " ".join(filter(None, (start, *parts)))
 
@@ -408,9 +408,9 @@ class CheckReport(Report, kw_only=True):
     def _finding_counts_text(self) -> str:
         """The numbers of findings, such as "1 new error and 2 existing warnings"; empty if none."""
         counts = Counter[str]()
-        # The first item of `order` is the rank of the severity.
+        # The first item of `sort_key` is the rank of the severity.
         worst_first = sorted(
-            self.findings, key=lambda finding: (finding.order[0], not finding.is_new)
+            self.findings, key=lambda finding: (finding.sort_key[0], not finding.is_new)
         )
         for finding in worst_first:
             if finding.rule == NOT_CHECKED and finding.severity is Severity.NOTE:
@@ -478,7 +478,9 @@ class CheckReport(Report, kw_only=True):
         every deleted object.
         """
         removed = {risk.workload for risk in self.assessment.risks if risk.code is RiskCode.REMOVED}
-        return *self.skipped, *(self.deletion_notes if removed.issuperset(self.deleted) else ())
+        return *self.skipped_input_notes, *(
+            self.deletion_notes if removed.issuperset(self.deleted) else ()
+        )
 
     @property
     def failing_findings(self) -> tuple[Finding, ...]:
@@ -506,8 +508,8 @@ class CheckReport(Report, kw_only=True):
             for reason, count in count_by_reason.items()
             if count
         ]
-        if self.limit_note:
-            clauses.append(self.limit_note)
+        if self.cut_short_clause:
+            clauses.append(self.cut_short_clause)
         return tuple(clauses)
 
 

@@ -75,11 +75,11 @@ class ReportedDiagnosis(Record):
     """What keeps the pod from running, in order. The other fields describe the first."""
     clauses: Hidden[tuple[Statement, ...]] = ()
     """The statements of which `reason` consists; empty if `reason` is one derived fact."""
-    shared_cause: Hidden[Hashable] = None
+    shared_cause_key: Hidden[Hashable] = None
     """A key that is equal for all pods that can be grouped under `shared_reason`."""
-    changes: Hidden[tuple[RecentChange, ...]] = ()
+    culprit_changes: Hidden[tuple[RecentChange, ...]] = ()
     """The recent changes to the cluster that are to blame; empty if none stands out."""
-    down: Hidden[ObjectName | None] = None
+    down_workload: Hidden[ObjectName | None] = None
     """The pod's workload, if that should serve and has no Ready pod; otherwise None."""
 
     @published
@@ -111,7 +111,7 @@ class ExplainedWorkload(WorkloadState, kw_only=True):
     @published
     def changes(self) -> tuple[RecentChange, ...]:
         """The recent changes that are to blame for refused pods; empty if none stands out."""
-        return self.diagnosis.changes
+        return self.diagnosis.culprit_changes
 
 
 class RoomShortage(Record):
@@ -151,9 +151,9 @@ class Explanation(Record):
     """A row of the diagnosis that `priority_rows` makes redundant, so that it needs --details."""
     pools: tuple[Pool, ...] = ()
     """The pools that the pod is meant for, the likeliest first; empty if it has a node."""
-    usable: Hidden[tuple[str, ...]] = ()
+    usable_nodes: Hidden[tuple[str, ...]] = ()
     """The nodes that permanent rules, such as a node selector, allow; or else the closest ones."""
-    lacking_room: Hidden[RoomShortage | None] = None
+    room_shortage: Hidden[RoomShortage | None] = None
     """Where the pod lacks room; None unless more nodes are the usual remedy for its cause."""
     funnel: tuple[FunnelRow, ...] = ()
     """The nodes that reject the pod, each listed once under its main cause.
@@ -238,10 +238,10 @@ class Explanation(Record):
     @published
     def changes(self) -> tuple[RecentChange, ...]:
         """The recent changes that are to blame for the first pod; empty if none stands out."""
-        return self.diagnosis.changes
+        return self.diagnosis.culprit_changes
 
     @property
-    def stuck(self) -> bool:
+    def is_stuck_on_node(self) -> bool:
         """Whether the pod has a node, is still Pending, and is not simply starting."""
         return self.placement is not None and self.placement.stuck
 
@@ -260,16 +260,16 @@ class Explanation(Record):
             code=diagnosis.code,
             state=diagnosis.state,
             reason=diagnosis.reason,
-            down=diagnosis.down,
+            down_workload=diagnosis.down_workload,
             lacks_status=self.lacks_status,
-            is_stuck_on_node=self.stuck,
+            is_stuck_on_node=self.is_stuck_on_node,
             workload_pod_count=workload_pod_count,
         )
 
     @property
     def shows_problem(self) -> bool:
         """Whether the pod is unscheduled, does not start on its node, or no longer fits it."""
-        if self.situation.finding or self.stuck:
+        if self.situation.is_problem or self.is_stuck_on_node:
             return True
         return self.placement is not None and bool(self.placement.drift)
 
@@ -319,7 +319,9 @@ class Explanation(Record):
         """Whether the cluster's scheduler has given other reasons for `pod` than the replay."""
         agreement = self.agreement
         return bool(
-            agreement and agreement.status is AgreementStatus.DIFFERS and not agreement.same_reasons
+            agreement
+            and agreement.status is AgreementStatus.DIFFERS
+            and not agreement.has_same_reasons
         )
 
     @property

@@ -86,9 +86,9 @@ class OverviewRow(Record):
     """The zone, pool or component that holds up several workloads; otherwise null."""
     waited_seconds: int | None = None
     """How long the oldest of the pods has waited at least; null if that is unknown."""
-    shortest_wait: Hidden[int | None] = None
+    shortest_wait_seconds: Hidden[int | None] = None
     """Like `waited_seconds`, but for the workload that has waited least."""
-    down: Hidden[tuple[ObjectName, ...]] = ()
+    down_workloads: Hidden[tuple[ObjectName, ...]] = ()
     """The workloads that should have a Ready pod, and are known to have none."""
     placed_count: int | None = None
     """How many of the pods get a node, if each of them fits but not all do; otherwise null."""
@@ -110,7 +110,7 @@ class OverviewRow(Record):
     """The workloads that lack pods or are stuck, if the row is about those and not about pods."""
 
     @property
-    def first_faulty(self) -> ExplainedWorkload | None:
+    def first_faulty_workload(self) -> ExplainedWorkload | None:
         """The first of `all_faulty`; None if there is none."""
         return next(iter(self.all_faulty), None)
 
@@ -120,7 +120,9 @@ class OverviewRow(Record):
         first = rows[0]
         explanations = tuple(explanation for row in rows for explanation in row.explanations)
         longest_waits = (row.waited_seconds for row in rows if row.waited_seconds is not None)
-        shortest_waits = (row.shortest_wait for row in rows if row.shortest_wait is not None)
+        shortest_waits = (
+            row.shortest_wait_seconds for row in rows if row.shortest_wait_seconds is not None
+        )
         all_faulty = tuple(workload for row in rows for workload in row.all_faulty)
         return replace(
             first,
@@ -130,10 +132,12 @@ class OverviewRow(Record):
             pools=tuple(dict.fromkeys(name for row in rows for name in row.pools)),
             is_old=all(row.is_old for row in rows),
             waited_seconds=max(longest_waits, default=None),
-            shortest_wait=min(shortest_waits, default=None),
-            down=tuple(dict.fromkeys(name for row in rows for name in row.down)),
+            shortest_wait_seconds=min(shortest_waits, default=None),
+            down_workloads=tuple(
+                dict.fromkeys(name for row in rows for name in row.down_workloads)
+            ),
             explanations=explanations,
-            all_faulty=all_faulty if first.first_faulty else (),
+            all_faulty=all_faulty if first.first_faulty_workload else (),
         )
 
     @property
@@ -198,7 +202,7 @@ def _row_for_pending_pods(explanation: Explanation) -> OverviewRow:
         pod_count=len(explanation.pods),
         owners=explanation.owners,
         target=explanation.pod.key,
-        cause=(diagnosis.shared_cause, explanation.lacking_room),
+        cause=(diagnosis.shared_cause_key, explanation.room_shortage),
         pools=tuple(pool.name for pool in explanation.pools),
         explanations=(explanation,),
     )
@@ -228,7 +232,7 @@ def _row_for_faulty_workload(workload: ExplainedWorkload) -> OverviewRow:
         pod_count=workload.missing,
         owners=(name,),
         target=f"{name.kind.lower()}/{name.key}",
-        cause=workload.diagnosis.shared_cause,
+        cause=workload.diagnosis.shared_cause_key,
         state="not created" if workload.missing else "stuck",
         all_faulty=(workload,),
     )

@@ -24,7 +24,7 @@ class BatchReport(Report, kw_only=True):
     """Rows with the label Unsure, on what the replay assumes or does not simulate."""
 
     @property
-    def basis(self) -> tuple[str, ...]:
+    def footer_sentences(self) -> tuple[str, ...]:
         """Sentences for the footer of --details: the scheduler, and searches that stopped early."""
         return f"Replayed with {self.scheduler_name}.", *self.limits
 
@@ -62,7 +62,7 @@ class PodGroupReport(BatchReport, kw_only=True):
     @published
     def finding(self) -> bool:
         """Whether there is a problem to report, which is the case if the PodGroup is blocked."""
-        return self.group.state.finding
+        return self.group.state.is_problem
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
@@ -130,8 +130,8 @@ class QueueReport(BatchReport, kw_only=True):
         unit = Unit.of(name, deserved, [allocated])
         return Row(
             Label.QUOTA,
-            f"the queue uses {unit.number(allocated)} of its fair share of "
-            f"{unit.amount(deserved)}, and runs {running}",
+            f"the queue uses {unit.format_number(allocated)} of its fair share of "
+            f"{unit.format_with_noun(deserved)}, and runs {running}",
         )
 
     @published
@@ -151,7 +151,7 @@ class QueueReport(BatchReport, kw_only=True):
     @published
     def finding(self) -> bool:
         """Whether there is a problem to report, meaning that a PodGroup in the queue is blocked."""
-        return any(group.state.finding for group in self.groups)
+        return any(group.state.is_problem for group in self.groups)
 
     def fix(self, number: int) -> Fix:
         """Always raise KschedxError, because fixes exist only for a single PodGroup."""

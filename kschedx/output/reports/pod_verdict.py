@@ -23,7 +23,7 @@ class PodVerdict(Record, kw_only=True):
     """The pod's state as a phrase, such as "is Pending"."""
     reason: str
     """A short clause on the cause; empty if all is well."""
-    down: ObjectName | None
+    down_workload: ObjectName | None
     """The pod's workload, if that should serve and has no Ready pod; otherwise None."""
     lacks_status: bool
     """Whether the input has no status for the pod, so that it may well be running."""
@@ -35,10 +35,14 @@ class PodVerdict(Record, kw_only=True):
     def message(self) -> str:
         """The verdict, which is about the workload if all its Pending pods wait alike."""
         if self.workload_pod_count:
-            subject = verdict_subject(str(self.workload), self.down)
+            subject = verdict_subject(str(self.workload), self.down_workload)
             pods = self.describe_pending_pods(self.workload_pod_count)
             return self.with_reason(f"{subject} has {pods}", self.reason)
-        return f"{self.pod_sentence} {self.down} is down." if self.down else self.pod_sentence
+        return (
+            f"{self.pod_sentence} {self.down_workload} is down."
+            if self.down_workload
+            else self.pod_sentence
+        )
 
     @property
     def pod_sentence(self) -> str:

@@ -83,7 +83,7 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
     Null if that workload has a Pending pod. Without one, `pod` has the name of the workload, which
     is empty if none was asked about. Only the rollout of an assumed class is then simulated.
     """
-    left_short: Hidden[tuple[Effect, ...]] = ()
+    bystander_effects: Hidden[tuple[Effect, ...]] = ()
     """The effects on other workloads that would lack pods after the evictions."""
     nomination: Nomination | None = None
     """The node for which the pod has preempted others already; null if there is none."""
@@ -169,7 +169,7 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
     def _with_permanent_harm(self, sentence: str) -> str:
         """Return the sentence, and another on the workloads that do not recover, if any."""
         harm = describe_permanent_harm(
-            self.outcome_of_evictions, self.left_short, self.victim_table
+            self.outcome_of_evictions, self.bystander_effects, self.victim_table
         )
         return f"{sentence} {harm}".rstrip()
 
@@ -236,9 +236,9 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
         if outcome is None or outcome.placed >= outcome.waiting:
             return "Yes"
         # `best` is the outcome of the most favourable order of events.
-        if not outcome.best.placed:
+        if not outcome.best_case.placed:
             return "No"
-        return "Only in part" if outcome.best.placed < outcome.waiting else "Perhaps"
+        return "Only in part" if outcome.best_case.placed < outcome.waiting else "Perhaps"
 
     def _describe_result(self) -> str:
         """Return who gets a node, how many pods are evicted, and who does not recover."""
@@ -256,7 +256,7 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
         if not self.enabled:
             return f"No: {self._subject} cannot preempt, as the scheduler's profile disables that."
         if self.no_priority_helps and not self.needs_system_class:
-            scope = "" if self.too_small else " at any priority"
+            scope = "" if self.too_small_resources else " at any priority"
             obstacle = self._describe_obstacle()
             return f"No: preemption cannot help {self._subject}{scope}, as {obstacle}."
         if self.is_class_assumed:
@@ -315,20 +315,24 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
 
         Only the nodes in `usable` count, such as those that the pod's node selector allows.
         """
-        usable = set(self.usable)
+        usable = set(self.usable_nodes)
         if self.partner:
             return f"its pod affinity needs {self.partner}, which preemption would evict too"
-        if self.too_small:
+        if self.too_small_resources:
             return (
                 "the nodes with pods of lower priority have too little "
-                f"{join_names(self.too_small)} for it, even when empty"
+                f"{join_names(self.too_small_resources)} for it, even when empty"
             )
         if self.obstacle_is_diagnosis:
             return self.diagnosis
         if any(usable.intersection(group.nodes) for group in self.still_rejected):
             return "it would not fit even without all pods of lower priority"
         if nodes := [name for name in self.nothing_to_evict if name in usable]:
-            where = f"in {self.place}" if self.place and len(nodes) > 1 else _on_nodes(nodes)
+            where = (
+                f"in {self.usable_nodes_text}"
+                if self.usable_nodes_text and len(nodes) > 1
+                else _on_nodes(nodes)
+            )
             return f"no pod {where} has a lower priority"
         return self.diagnosis
 

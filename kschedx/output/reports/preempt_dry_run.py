@@ -87,13 +87,13 @@ class PreemptionDryRun(PodReport, kw_only=True):
     """Whether the pod fits only the pods in the input, which lacks some that may be in its way."""
     workload: Hidden[ObjectName | None] = None
     """The pod's workload; None if the verdict names the pod itself."""
-    too_small: Hidden[tuple[str, ...]] = ()
+    too_small_resources: Hidden[tuple[str, ...]] = ()
     """The resources of which all nodes with possible victims have too little, even when empty."""
-    place: Hidden[str] = ""
-    """Where the nodes in `usable` are, such as "pool general"; empty in a small cluster."""
+    usable_nodes_text: Hidden[str] = ""
+    """Where the nodes in `usable_nodes` are, such as "pool general"; empty in a small cluster."""
     error: Hidden[str] = ""
     """The error with which the scheduler gives up on the pod; empty if there is none."""
-    usable: Hidden[tuple[str, ...]] = ()
+    usable_nodes: Hidden[tuple[str, ...]] = ()
     """The nodes that permanent rules, such as a node selector, allow; or else the closest ones."""
 
     @property

@@ -4,7 +4,7 @@
     Deployment internal/sentry then stays down.
 
 An `Outcome` counts the pods that were `waiting` and those that it has `placed` in the worst order
-of events. Its `best` is the most favourable order.
+of events. Its `best_case` is the most favourable order.
 """
 
 from collections.abc import Iterator, Sequence
@@ -44,7 +44,7 @@ _MAX_HARMS: Final = 2
 def describe_progress(outcome: Outcome, subject: str) -> str:
     """Return a clause such as "all 3 waiting pods of Deployment web get a node"."""
     fewest = outcome.placed
-    most = outcome.best.placed
+    most = outcome.best_case.placed
     waiting = outcome.waiting
     if waiting and not most:
         return f"no waiting pod of {subject} gets a node"
@@ -99,7 +99,10 @@ def _permanent_harms(
         elif loss.fewest_pending if loss else effect.always_ends_with_fewer_pods:
             yield effect.workload, _STAYS_SHORT
         else:
-            yield effect.workload, _MAY_STAY_DOWN if effect.ends_down else _MAY_STAY_SHORT
+            yield (
+                effect.workload,
+                _MAY_STAY_DOWN if effect.ends_with_no_ready_pod else _MAY_STAY_SHORT,
+            )
     for line in table.pods:
         loss = losses.get(line.workload)
         # If chance picks the victims, the table has only one run, and others may spare this pod.

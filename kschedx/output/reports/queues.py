@@ -57,7 +57,7 @@ def _queue_resource(queue: QueueState, resource: str) -> QueueResource:
         requested=queue.request.get(resource, 0),
         deserved=None if queue.deserved is None else queue.deserved.get(resource, 0),
         capability=(queue.capability or {}).get(resource),
-        at_most=queue.at_most.get(resource),
+        at_most=queue.hard_limit.get(resource),
         may_take=None if limit is None else max(0, limit - allocated),
     )
 
@@ -95,7 +95,7 @@ class QueueRow(Record):
         ):
             resource_names.update(name for name in amounts if amounts[name])
         resource_names.discard(_PODS)
-        phases = dict(sorted(queue.phases.items()))
+        phases = dict(sorted(queue.group_count_by_phase.items()))
         return cls(
             name=queue.name,
             state=queue.state,

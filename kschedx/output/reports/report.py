@@ -47,7 +47,7 @@ class Report(Record, kw_only=True):
     """The searches that have stopped at the work limit. The verdict does not depend on them."""
 
     @property
-    def limit_note(self) -> str:
+    def cut_short_clause(self) -> str:
         """The clause that names the searches in `cut_short`; empty if there are none."""
         if not self.cut_short:
             return ""
@@ -65,8 +65,8 @@ class Report(Record, kw_only=True):
 
     @property
     def limits(self) -> tuple[str, ...]:
-        """The `limit_note` as a sentence for the footer of --details; empty if there is none."""
-        return (as_sentence(self.limit_note),) if self.cut_short else ()
+        """The `cut_short_clause` as a sentence for the footer of --details; empty if there is none."""
+        return (as_sentence(self.cut_short_clause),) if self.cut_short else ()
 
 
 def not_replayed_clause(plugins: Sequence[str]) -> str:

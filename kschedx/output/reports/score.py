@@ -167,9 +167,11 @@ def score_report(attempt: Attempt, *, on_node: str, version_assumed: bool) -> Sc
     """
     nodes = sorted(attempt.scores.values(), key=lambda score: (-score.total, score.node))
     # Keep only the weights of the plugins that have scored the nodes.
-    weights = {name: weight for name, weight in attempt.weights if nodes and name in nodes[0].raw}
+    weights = {
+        name: weight for name, weight in attempt.score_weights if nodes and name in nodes[0].raw
+    }
     runner_up = next((score for score in nodes if score.total < nodes[0].total), None)
-    if attempt.by_nomination:  # the nominated node wins whatever the scores
+    if attempt.uses_nominated_node:  # the nominated node wins whatever the scores
         runner_up = None
     return ScoreReport(
         scheduler=attempt.scheduler,
@@ -177,19 +179,23 @@ def score_report(attempt: Attempt, *, on_node: str, version_assumed: bool) -> Sc
         pod=PodReference.of(attempt.pod.pod),
         on_node=on_node,
         node_count=attempt.node_count,
-        feasible=attempt.feasible,
-        winners=attempt.winners,
+        feasible=attempt.feasible_nodes,
+        winners=attempt.best_nodes,
         nodes=tuple(nodes),
         weights=weights,
         same=_common_scores(nodes, weights),
         runner_up=runner_up.node if runner_up is not None else "",
         margins=_margins(nodes[0], runner_up, weights) if runner_up is not None else {},
-        by_nomination=attempt.by_nomination,
+        by_nomination=attempt.uses_nominated_node,
         takes_turns=attempt.round_robin,
         sought=attempt.nodes_to_find,
         sought_by=attempt.nodes_to_find_setting,
-        held=causes_of([attempt.held]) if attempt.held is not None else (),
-        rejection=causes_of([attempt.prefilter]) if attempt.prefilter is not None else (),
+        held=causes_of([attempt.pre_enqueue_rejection])
+        if attempt.pre_enqueue_rejection is not None
+        else (),
+        rejection=causes_of([attempt.prefilter_rejection])
+        if attempt.prefilter_rejection is not None
+        else (),
         unchecked_nodes=unchecked_nodes(attempt),
         unchecked=unchecked_causes(attempt),
         not_modelled=attempt.not_modelled,

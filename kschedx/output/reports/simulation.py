@@ -40,9 +40,9 @@ class SimulationReport(Report, kw_only=True):
     """Sentences on the state in which the change ends, such as "The 3 old pods keep serving."."""
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that the change touches, the worst first."""
-    searched: Hidden[bool] = False
+    searched_for_fixes: Hidden[bool] = False
     """Whether kschedx searched for fixes because the rollout or drain gets stuck."""
-    check: Hidden[tuple[Row, ...]] = ()
+    check_rows: Hidden[tuple[Row, ...]] = ()
     """Rows with the label Check, which say where to look if the search has found no fix."""
     rejected_fixes: tuple[RejectedFix, ...] = ()
     """One example of each kind of fix that is not offered, because it breaks a rule for fixes."""
@@ -55,7 +55,7 @@ class SimulationReport(Report, kw_only=True):
     @published
     def message(self) -> str:
         """The verdict in one or two sentences. They begin with a word such as "OK" or "Stuck"."""
-        return self.assessment.text(self.prediction)
+        return self.assessment.verdict_text(self.prediction)
 
     @property
     def reason(self) -> str:

@@ -47,13 +47,13 @@ class RolloutReport(SimulationReport, kw_only=True):
     """Descriptions of the changes to the workload."""
     key_events: Hidden[tuple[KeyEvent, ...]] = ()
     """The last few events before the rollout gets stuck."""
-    already_pending: Hidden[str] = ""
+    already_pending_pod: Hidden[str] = ""
     """A pod of the workload that waits for a node even before the rollout, as "namespace/name"."""
-    under_way: Hidden[bool] = False
+    is_under_way: Hidden[bool] = False
     """Whether the rollout has begun in the cluster already."""
     needs_recovery: Hidden[bool] = False
     """Whether the rollout completes only if pods recover that are not Ready now."""
-    waits_outside: Hidden[bool] = False
+    has_unsimulated_wait: Hidden[bool] = False
     """Whether the rollout is held by something that is not simulated, such as a hook."""
     replicas: int
     strategy: str
@@ -101,7 +101,7 @@ class RolloutReport(SimulationReport, kw_only=True):
     """Fixes that would let the rollout complete, but are harmful."""
     is_ok_but_for_doubts: Hidden[bool] = False
     """Whether the verdict would be OK if everything that was not checked is harmless."""
-    long_grace: Hidden[bool] = False
+    assumes_long_grace_period: Hidden[bool] = False
     """Whether the simulated times assume that pods use all of a long termination grace period."""
     failed_edits: tuple[FailedEdits, ...] = ()
     assumptions: tuple[str, ...] = ()
@@ -304,16 +304,16 @@ class RolloutList(Report, kw_only=True):
         """The risks and doubts of all rollouts."""
         why = "" if self.together else self.why_not_checked
         unchecked = Assessment(doubts=doubts_on_unchecked_objects(self.not_checked, why))
-        return Assessment.across([*(rollout.assessment for rollout in self.rollouts), unchecked])
+        return Assessment.combine([*(rollout.assessment for rollout in self.rollouts), unchecked])
 
     @published
     def message(self) -> str:
         """The worst verdict, and the number of rollouts with each verdict."""
         if not self.rollouts:
-            return self.assessment.text("there is no workload to roll out")
+            return self.assessment.verdict_text("there is no workload to roll out")
         verdicts = [rollout.assessment.verdict for rollout in self.rollouts]
         if self.together:
-            return self.assessment.text(f"all {len(verdicts)} rollouts would complete")
+            return self.assessment.verdict_text(f"all {len(verdicts)} rollouts would complete")
         verdicts += (Verdict.NOT_CHECKED for _ in self.not_checked)
         may_be_stuck = sum(
             rollout.outcome is RolloutOutcome.AT_RISK
@@ -321,7 +321,7 @@ class RolloutList(Report, kw_only=True):
             for rollout in self.rollouts
         )
         counts = describe_verdict_counts(verdicts, "rollout", may_be_stuck)
-        return f"{self.assessment.verdict.word}: {counts}."
+        return f"{self.assessment.verdict.headline_word}: {counts}."
 
     @published
     def warnings(self) -> tuple[str, ...]:

@@ -110,8 +110,8 @@ class ScriptReport(WhatIfReport, kw_only=True):
         if self.only_fails_to_help:
             subject = "the script" if len(self.commands) > 1 else "the command"
             stuck = self.already_broken[0]
-            return f"{Verdict.OK.word}: {subject} would do no harm, but {stuck.message}"
-        sentences = [self.assessment.text(self.prediction)]
+            return f"{Verdict.OK.headline_word}: {subject} would do no harm, but {stuck.message}"
+        sentences = [self.assessment.verdict_text(self.prediction)]
         recovering = [broken for broken in self.already_broken if broken.recovers]
         if len(recovering) == 1:
             # The verdict on a single rollout names the workload already.
@@ -136,7 +136,9 @@ class ScriptReport(WhatIfReport, kw_only=True):
         if len(self.already_broken) != 1 or self.assessment.verdict is not Verdict.OK:
             return False
         (broken,) = self.already_broken
-        stops_no_pod = self.drain is None and not any(effect.dips for effect in self.effects)
+        stops_no_pod = self.drain is None and not any(
+            effect.has_ready_pod_drop for effect in self.effects
+        )
         return not broken.recovers and stops_no_pod and self._affects_only(broken)
 
     def _affects_only(self, broken: BrokenWorkload) -> bool:
@@ -223,7 +225,9 @@ class NodeCaseList(WhatIfReport, kw_only=True):
     @published
     def message(self) -> str:
         """The worst verdict, and what the cases do to the workloads."""
-        return f"{(self.leading_verdict or self.assessment.verdict).word}: {self.prediction}."
+        return (
+            f"{(self.leading_verdict or self.assessment.verdict).headline_word}: {self.prediction}."
+        )
 
 
 class Limit(Record):
@@ -255,5 +259,5 @@ class MaximumReport(WhatIfReport, kw_only=True):
     def message(self) -> str:
         """One sentence with the values of `harmless` and `completing`, or on why no value works."""
         if self.completing.most is None:
-            return self.assessment.text(self.prediction)
+            return self.assessment.verdict_text(self.prediction)
         return as_sentence(self.prediction)

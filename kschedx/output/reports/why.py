@@ -131,10 +131,10 @@ class WhyReport(Report, kw_only=True):
     on_cron_job: Hidden[tuple[str, ...]] = ()
     """A sentence on what the pod that was asked about means for the later runs of its CronJob."""
     full_answer: Hidden[WhyReport | None] = None
-    """If the overview has only one row, the full answer about its `target`, for `for_people`."""
+    """If the overview has only one row, the full answer about its `target`, for `report_to_show`."""
 
     @property
-    def for_people(self) -> WhyReport:
+    def report_to_show(self) -> WhyReport:
         """The report to show as text or HTML: `full_answer` if there is one, or else this one."""
         return replace(self.full_answer, cut_short=self.cut_short) if self.full_answer else self
 
@@ -322,7 +322,7 @@ class WhyReport(Report, kw_only=True):
             return workload_headline(workload)
         first = self.featured_explanation or self.explanations[0]
         verdict = first.verdict()
-        subject = verdict_subject(self.asked, verdict.down)
+        subject = verdict_subject(self.asked, verdict.down_workload)
         verb = _VERBS_BY_KIND.get(workload.kind, "has")
         has_pods = f"{subject} {verb} {verdict.describe_pending_pods(self.pod_count)}"
         if self._reason_count > 1 and not self.one_fix_helps_all:
@@ -371,12 +371,12 @@ class WhyReport(Report, kw_only=True):
     @property
     def footer(self) -> str:
         """Sentences that name the replayed scheduler, and say if the real one agrees."""
-        # `replayed_with` is empty if Kueue was not replayed. `nodes_replayed` says whether the
+        # `replayed_with` is empty if Kueue was not replayed. `was_scheduler_replayed` says whether the
         # scheduler was, for the queued workload or for its fixes.
         kueue_versions = (admission.replayed_with for admission in self.admissions)
         if kueue := next(filter(None, kueue_versions), ""):
             if self.shown_explanations or any(
-                admission.nodes_replayed for admission in self.admissions
+                admission.was_scheduler_replayed for admission in self.admissions
             ):
                 return f"Replayed with {kueue} and {self.scheduler_name}."
             return f"Replayed with {kueue}."
@@ -481,7 +481,7 @@ def workload_details(workload: ExplainedWorkload) -> Iterator[TopicParagraph]:
 def workload_headline(workload: ExplainedWorkload) -> str:
     """Return the verdict on a workload itself, as opposed to one on its Pending pods."""
     key = f"{workload.namespace}/{workload.name}".removeprefix("/")  # it may have no namespace
-    subject = verdict_subject(f"{workload.kind} {key}", workload.diagnosis.down)
+    subject = verdict_subject(f"{workload.kind} {key}", workload.diagnosis.down_workload)
     return f"{subject} {workload.diagnosis.state}: {workload.diagnosis.reason}."
 
 

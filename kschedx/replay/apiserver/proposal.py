@@ -46,13 +46,13 @@ from kschedx.replay.apiserver.write import schema_in
 class Proposal(Record, kw_only=True):
     """A new version of an object, and what is known of the previous version."""
 
-    named: RequestedObject
+    requested_object: RequestedObject
     before: Version = NO_VERSION
     after: Version
     """The object after the request. `with_typed_object` adds its typed form."""
-    last: Value | None = None
+    last_applied: Value | None = None
     """The manifest that was applied last, if it is known."""
-    knows_owners: bool = True
+    knows_field_owners: bool = True
     """Whether it is known which fields the last apply has set."""
     method: WriteMethod = WriteMethod()
     update: WorkloadUpdate | None = None
@@ -60,12 +60,12 @@ class Proposal(Record, kw_only=True):
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
-        return f"Proposal({self.named})"
+        return f"Proposal({self.requested_object})"
 
     @property
-    def knowledge(self) -> Knowledge:
+    def known_fields(self) -> Knowledge:
         """Which fields are known of the new version, and of the previous one if there is any."""
-        return self.after.knowledge
+        return self.after.known_fields
 
     @property
     def may_replace_variables(self) -> bool:
@@ -75,7 +75,9 @@ class Proposal(Record, kw_only=True):
     @property
     def manifest(self) -> Value | None:
         """The manifest of the request; None for an edit, such as `kubectl set image`."""
-        return None if self.named.manifest is None else dict(self.named.manifest)
+        return (
+            None if self.requested_object.manifest is None else dict(self.requested_object.manifest)
+        )
 
     @property
     def has_all_fields(self) -> bool:
@@ -83,7 +85,7 @@ class Proposal(Record, kw_only=True):
 
         If the stored object is only partly known, a complete manifest still shows that.
         """
-        if self.knowledge is not Knowledge.SNAPSHOT_ONLY:
+        if self.known_fields is not Knowledge.SNAPSHOT_ONLY:
             return True
         if self.manifest is None:
             return False  # an edit shows only the fields that it sets
@@ -96,17 +98,17 @@ class Proposal(Record, kw_only=True):
 
     def with_typed_object(self, cluster: Snapshot, release: Release) -> Self:
         """Return a copy with `after.typed` and `update` filled in. Raises WrongTypeError."""
-        kind = self.named.type
-        old = self.before.typed
+        kind = self.requested_object.type
+        old = self.before.typed_object
         update = None
         if kind is None:  # snapshots do not hold this kind, so it has no typed form
             return self
         if old is None:
             new = typed_with_defaults(self.after.document, kind, release)
             # A partial copy brings the annotations for its unread fields along.
-            if self.knowledge is not Knowledge.SNAPSHOT_ONLY:
+            if self.known_fields is not Knowledge.SNAPSHOT_ONLY:
                 new = with_unread_fields(new, self.after.document)
-            return replace(self, after=replace(self.after, typed=new))
+            return replace(self, after=replace(self.after, typed_object=new))
         if isinstance(old, APPLIED_WORKLOADS):
             update = self._workload_update(old, cluster, release)
             new = update.item
@@ -116,15 +118,17 @@ class Proposal(Record, kw_only=True):
             new = replace(typed_with_defaults(self.after.document, kind, release), **status)
         new = replace(new, metadata=replace(old.metadata, **self._written_metadata(old)))
         updated = replace(self, update=update)
-        return replace(updated, after=replace(self.after, typed=updated._with_unread_fields(new)))
+        return replace(
+            updated, after=replace(self.after, typed_object=updated._with_unread_fields(new))
+        )
 
     def _workload_update(self, old: Object, cluster: Snapshot, release: Release) -> WorkloadUpdate:
         old_spec = self.before.document.get("spec") or {}
         new_spec = self.after.document.get("spec") or {}
         manifest_spec = _spec_of(self.manifest)
-        if self.knowledge is not Knowledge.SNAPSHOT_ONLY or manifest_spec is None:
+        if self.known_fields is not Knowledge.SNAPSHOT_ONLY or manifest_spec is None:
             return update_of(old, old_spec, new_spec, release)
-        manifest_specs = _spec_of(self.last), manifest_spec
+        manifest_specs = _spec_of(self.last_applied), manifest_spec
         return update_of_saved(old, new_spec, manifest_specs, cluster, release)
 
     def _written_metadata(self, old: Object) -> dict[str, object]:
@@ -154,7 +158,7 @@ class Proposal(Record, kw_only=True):
         These "unread" fields, such as volume mounts, are taken from `after` if the stored object is
         whole, or else from the manifest. Without either, only what the edit changes is updated.
         """
-        if self.knowledge is not Knowledge.SNAPSHOT_ONLY:
+        if self.known_fields is not Knowledge.SNAPSHOT_ONLY:
             old_template = template_in(new, self.before.document)
             has_same_template = old_template == template_in(new, self.after.document)
             return new if has_same_template else with_unread_fields(new, self.after.document)
@@ -170,8 +174,8 @@ class Proposal(Record, kw_only=True):
         # For a partly known object, the last manifest shows the other fields. An edit changes only
         # the fields that it sets.
         can_compare = (
-            self.knowledge is not Knowledge.SNAPSHOT_ONLY
-            or self.last is not None
+            self.known_fields is not Knowledge.SNAPSHOT_ONLY
+            or self.last_applied is not None
             or self.manifest is None
         )
         return bool(self.before.document) and can_compare
@@ -185,16 +189,18 @@ class Proposal(Record, kw_only=True):
         schema = schema_in(self.after.document)
         manifest = self.manifest
         manifest_changes = None
-        if self.last is not None and manifest is not None:
+        if self.last_applied is not None and manifest is not None:
             manifest_changes = differences(
-                with_string_data_encoded(self.last), with_string_data_encoded(manifest), schema
+                with_string_data_encoded(self.last_applied),
+                with_string_data_encoded(manifest),
+                schema,
             )
 
         # `before` and `after` are compared directly, unless a manifest meets a partly known object
         # and there is something better to compare with: the last manifest, or the typed workload.
         is_edit = manifest is None
         has_better_basis = manifest_changes is not None or self.update is not None
-        if self.knowledge is not Knowledge.SNAPSHOT_ONLY or is_edit or not has_better_basis:
+        if self.known_fields is not Knowledge.SNAPSHOT_ONLY or is_edit or not has_better_basis:
             changes = differences(self.before.document, self.after.document, schema)
             if manifest_changes is None or not self.before.document:
                 return changes
@@ -204,10 +210,10 @@ class Proposal(Record, kw_only=True):
 
         # The stored object is only partly known. Compare the fields that a snapshot file has, and
         # add the differences between the two manifests.
-        assert self.before.typed is not None
-        assert self.after.typed is not None
-        old = as_document(apply_allow_list(self.before.typed))
-        new = as_document(apply_allow_list(self.after.typed))
+        assert self.before.typed_object is not None
+        assert self.after.typed_object is not None
+        old = as_document(apply_allow_list(self.before.typed_object))
+        new = as_document(apply_allow_list(self.after.typed_object))
         all_changes = *differences(old, new, schema), *(manifest_changes or ())
         # If both have a change of the same field, that between the manifests wins.
         by_path = {change.path: change for change in all_changes}

@@ -5,7 +5,7 @@ Every simulated command, such as `kubectl apply` or `helm upgrade`, writes its o
 then stored in the server's snapshot of the cluster.
 
 `named` is the object that a request names, with its manifest. `named.type` is None if its kind has
-no typed form. A snapshot has `assumed_nodes` if there is no real cluster, as with
+no typed form. A snapshot has `invented_node_count` if there is no real cluster, as with
 `check --no-cluster`.
 """
 
@@ -128,13 +128,13 @@ class Server:
         other.touched = set(self.touched)
         return other
 
-    def stored(self, named: RequestedObject) -> Object | None:
+    def find_stored(self, named: RequestedObject) -> Object | None:
         """Return the typed object; None if it does not exist, or if snapshots lack its kind."""
         return self.snapshot.get(named.type, named.object_name.key) if named.type else None
 
-    def knowledge_of(self, item: Object) -> Knowledge:
+    def known_fields_of(self, item: Object) -> Knowledge:
         """Return which fields `document(item)` has."""
-        return self.known.version_of(item).knowledge
+        return self.known.version_of(item).known_fields
 
     def document(self, item: Object) -> Value:
         """Return a copy of a stored object as plain values."""
@@ -164,7 +164,7 @@ class Server:
                 f"{named.object_name} exists already",
                 subject=Objection.EXISTS.of(named.object_name),
             )
-        old = self.stored(named)
+        old = self.find_stored(named)
         try:
             validation, manifest = self._check_manifest(named, method)
             write = self._merge_and_store(named, validation, manifest, method, last)
@@ -195,8 +195,9 @@ class Server:
         self.snapshot = replace(
             now.with_objects(items),
             sources={**now.sources, **added.sources},
-            unknown=without_replaced(now.unknown) | dict(added.unknown),
-            originals=without_replaced(now.originals) | dict(added.originals),
+            unknown_fields=without_replaced(now.unknown_fields) | dict(added.unknown_fields),
+            original_documents=without_replaced(now.original_documents)
+            | dict(added.original_documents),
         )
 
     def update(self, old: Object, document: Any, manager: str = "") -> Stored | Refused:
@@ -216,12 +217,12 @@ class Server:
         namespace = value_at(document, "metadata.namespace") or old.namespace
         if name != old.name or namespace != old.namespace:
             wrong.append(InvalidField("", "its name and namespace cannot be changed"))
-        validation = Validation(problems=tuple(wrong), ignored=ignored)
+        validation = Validation(problems=tuple(wrong), ignored_by_server=ignored)
         if wrong:
             return Refused(Version(old), Version(old), named, validation)
-        after = Version(None, check.pruned if ignored else document, before.knowledge)
+        after = Version(None, check.pruned if ignored else document, before.known_fields)
         method = WriteMethod(manager=manager)
-        proposal = Proposal(named=named, before=before, after=after, method=method)
+        proposal = Proposal(requested_object=named, before=before, after=after, method=method)
         try:
             return self._validate_and_store(named, validation, proposal)
         except WrongTypeError as error:
@@ -233,7 +234,7 @@ class Server:
         Raises RefusedError for a protected namespace or a system PriorityClass.
         """
         known = self._find(named)
-        old = known.typed
+        old = known.typed_object
         name = named.object_name
         is_system = isinstance(old, PriorityClass) and old.name in SYSTEM_PRIORITIES
         if is_system or (isinstance(old, Namespace) and old.name in PROTECTED_NAMESPACES):
@@ -249,14 +250,14 @@ class Server:
         self.deleted |= {name}
         if old is not None:
             self.snapshot = self.snapshot.without_object(type(old), key_of(old))
-        return Deleted(known, named=named, orphans=orphans)
+        return Deleted(known, requested_object=named, orphans_dependents=orphans)
 
     def _find(self, named: RequestedObject) -> Version:
         """Return the stored object; NO_VERSION if it does not exist or is not known.
 
         If the manifest has another API version, only the fields of the typed object are returned.
         """
-        item = self.stored(named)
+        item = self.find_stored(named)
         if named.type is None:
             known = self.known.version_of_untyped(named.object_name)
         else:
@@ -286,7 +287,7 @@ class Server:
         check = SchemaCheck(manifest, schema_in(manifest))
         for violation in check.wrong_types:
             # A variable, as in `replicas: ${COUNT}`, may get the right type before it is sent.
-            if not (method.may_replace_variables and is_placeholder(violation.subject)):
+            if not (method.may_replace_variables and is_placeholder(violation.judged_value)):
                 problems.append(as_invalid(violation))
         sent_paths = self._unknown_fields_sent(named, method) if check.unknown else ()
         unknown = tuple(
@@ -302,11 +303,11 @@ class Server:
         validation = Validation(problems=tuple(problems), is_malformed=is_malformed)
         # Unknown fields are left out by the tool, or refused by the server, or else ignored by it.
         if method.drops_unknown_fields and not check.wrong_types:
-            validation = replace(validation, dropped=unknown)
+            validation = replace(validation, dropped_by_tool=unknown)
         elif method.is_strict:
             validation = validation.with_problems(unknown)
         else:
-            validation = replace(validation, ignored=unknown)
+            validation = replace(validation, ignored_by_server=unknown)
         return validation, _writable_part(check.pruned, named)
 
     def _failed_preconditions(
@@ -314,12 +315,14 @@ class Server:
     ) -> Iterator[InvalidField]:
         """Yield the refusals that a uid or a resourceVersion in the manifest causes."""
         # Both values are unknown without a real cluster, and after a simulated write.
-        if self.initial.assumed_nodes or self.known.was_written(named.object_name):
+        if self.initial.invented_node_count or self.known.was_written(named.object_name):
             return
         manifest = dict(named.manifest or {})
         known = self._find(named)
         if not known.document:
-            is_absent = named.type is not None and self.initial.read(named.type, named.namespace)
+            is_absent = named.type is not None and self.initial.was_read(
+                named.type, named.namespace
+            )
             if is_absent and method.is_server_side_apply(FieldOwners()):
                 yield from uid_without_object(manifest)
             return
@@ -347,7 +350,9 @@ class Server:
 
     def _owners(self, named: RequestedObject) -> FieldOwners:
         known = self._find(named)
-        return self.known.owners(named.object_name, known) if known.document else FieldOwners()
+        return (
+            self.known.field_owners(named.object_name, known) if known.document else FieldOwners()
+        )
 
     def _merge_and_store(
         self,
@@ -361,7 +366,7 @@ class Server:
         name = named.object_name
         checked = replace(named, manifest=manifest)
         stored = self._find(checked)
-        if stored.typed is None and (is_partial_copy(manifest) or name in self._orphaned):
+        if stored.typed_object is None and (is_partial_copy(manifest) or name in self._orphaned):
             return self._create_copy_or_successor(named, validation, manifest, method)
         owners = self._owners(checked)
         if stored.document and last is None:
@@ -371,7 +376,7 @@ class Server:
         proposal, apply = propose_version(checked, method, stored, last, owners)
         if apply is not None:
             validation = validation.with_problems(apply.conflicts())
-            validation = replace(validation, overwrites=apply.overwrites)
+            validation = replace(validation, overwritten_fields=apply.overwrites)
         if self._can_validate_against(named, stored):
             return self._validate_and_store(named, validation, proposal)
         stand_in = self._stand_in_for(named, stored, last)
@@ -384,8 +389,10 @@ class Server:
         if named.type in (*WORKLOADS, Pod) or self.known.was_written(named.object_name):
             return True
         # An old snapshot file has only the selector of a Service.
-        is_old_snapshot = isinstance(stored.typed, Service) and not stored.typed.spec.type
-        return bool(stored.document) and not (self.snapshot.assumed_nodes or is_old_snapshot)
+        is_old_snapshot = (
+            isinstance(stored.typed_object, Service) and not stored.typed_object.spec.type
+        )
+        return bool(stored.document) and not (self.snapshot.invented_node_count or is_old_snapshot)
 
     def _stand_in_for(self, named: RequestedObject, stored: Version, last: Value | None) -> Version:
         """Return the version to validate against if the input does not show `stored` well."""
@@ -393,10 +400,10 @@ class Server:
             typed = typed_with_defaults(last, named.type, self.release) if named.type else None
             return Version(typed, with_string_data_encoded(last), Knowledge.MANIFEST_ONLY)
         # Without a real cluster, the object counts as new.
-        if self.snapshot.assumed_nodes or not stored.document:
+        if self.snapshot.invented_node_count or not stored.document:
             return NO_VERSION
         # Like a manifest, the Service of an old snapshot file lacks what the cluster has filled in.
-        return replace(stored, knowledge=Knowledge.MANIFEST_ONLY)
+        return replace(stored, known_fields=Knowledge.MANIFEST_ONLY)
 
     def _create_copy_or_successor(
         self, named: RequestedObject, validation: Validation, manifest: Value, method: WriteMethod
@@ -410,11 +417,13 @@ class Server:
         deleted = self._orphaned.get(named.object_name)
         if is_partial_copy(manifest):
             after = Version(None, without_copy_mark(dict(manifest)), Knowledge.SNAPSHOT_ONLY)
-            as_new = Proposal(named=replace(named, manifest=None), after=after, method=method)
+            as_new = Proposal(
+                requested_object=replace(named, manifest=None), after=after, method=method
+            )
             if deleted is None:
                 return self._validate_and_store(named, validation, as_new)
             as_update = replace(
-                as_new, before=replace(_filled_in(deleted), knowledge=after.knowledge)
+                as_new, before=replace(_filled_in(deleted), known_fields=after.known_fields)
             )
         else:
             assert deleted is not None
@@ -450,20 +459,20 @@ class Server:
         problems = problems_of(to_validate, self.snapshot, self.release, self.leaving)
         if validation.is_malformed:  # The malformed values were pruned, and would seem missing.
             problems = [each for each in problems if each.fault is not ValidationFault.VALUE]
-        before = replace(proposal.before, typed=None) if is_successor else proposal.before
+        before = replace(proposal.before, typed_object=None) if is_successor else proposal.before
         write = Stored(
             before,
             proposal.after,
             named,
             validation.with_problems(problems),
-            compare=cache(proposal.changes),
+            compute_changes=cache(proposal.changes),
             is_fully_compared=proposal.is_fully_compared,
         )
         if write.is_fully_compared and not (write.changes_spec or write.changes):
-            write = replace(write, after=replace(write.after, typed=before.typed))
+            write = replace(write, after=replace(write.after, typed_object=before.typed_object))
         # The real server would refuse a partial copy for the fields that it lacks.
-        is_partial = proposal.manifest is None and before.typed is None
-        uses_dry_runs = self.initial.dry_runs is not None and not is_partial
+        is_partial = proposal.manifest is None and before.typed_object is None
+        uses_dry_runs = self.initial.dry_run_answers is not None and not is_partial
         if uses_dry_runs and not (write.validation.refusals or write.is_unchanged):
             write = self._with_dry_run(write, proposal)
             if not write.validation.refusals:
@@ -477,10 +486,10 @@ class Server:
             return write
         if write.name in self.deleted:  # The real server still has the object.
             question = replace(question, verb="create")
-        if (answer := (self.initial.dry_runs or {}).get(question.key)) is None:
-            return replace(write, dry_run=DryRunResult(question=question))
+        if (answer := (self.initial.dry_run_answers or {}).get(question.key)) is None:
+            return replace(write, dry_run=DryRunResult(unsent_question=question))
         # The server has not seen the edits of a fix, such as a higher maximum of a LimitRange.
-        as_asked = self.initial.as_read or self.initial
+        as_asked = self.initial.before_changes or self.initial
         admissions = Admission(as_asked, self.release), Admission(self.snapshot, self.release)
         earlier = self._earlier_steps(write, proposal, answer.of_object)
         return with_dry_run_answer(write, question, answer, earlier, admissions)
@@ -499,23 +508,23 @@ class Server:
             reply.is_forbidden and is_refused_in(self.initial) and not is_refused_in(self.snapshot)
         )
         return EarlierSteps(
-            {other for other in self.touched if other != name or write.before.typed is None},
+            {other for other in self.touched if other != name or write.before.typed_object is None},
             self.deleted,
             has_changed_object=was_updated and self.known.was_written(name),
-            ends_refusal=ends_refusal,
+            resolves_refusal=ends_refusal,
         )
 
     def _store(self, write: Stored, proposal: Proposal) -> Stored:
         """Store an accepted write, with the template annotations that the simulation needs."""
-        old = proposal.before.typed
-        new = write.after.typed
+        old = proposal.before.typed_object
+        new = write.after.typed_object
         with_start = partial(
             with_start_in_template, cluster=self.initial, is_draft=proposal.may_replace_variables
         )
         if isinstance(old, APPLIED_WORKLOADS) and isinstance(new, Workload):
             # The template may change in a field that the snapshot file lacks.
             may_hide_change = (
-                proposal.knowledge is Knowledge.SNAPSHOT_ONLY and new.templates == old.templates
+                proposal.known_fields is Knowledge.SNAPSHOT_ONLY and new.templates == old.templates
             )
             if may_hide_change and (fields := describe_added_settings(old, new, self.initial)):
                 new = new.with_template_annotation(CHANGED_FIELDS_ANNOTATION, fields)
@@ -538,26 +547,26 @@ class Server:
         if isinstance(new, PodOwner) and (invalid := next(pod_problems, None)):
             new = new.with_template_annotation(INVALID_POD_ANNOTATION, invalid.message)
         # Later requests meet this version as the stored object, also if it began as a manifest.
-        knowledge = proposal.knowledge
+        knowledge = proposal.known_fields
         if knowledge is Knowledge.MANIFEST_ONLY:
             knowledge = Knowledge.WHOLE
         document = without_revision_name(proposal.after.document)
         self.known.store(write.name, Version(None, document, knowledge))
         if new is not None:
             self.snapshot = self.snapshot.with_objects([new])
-        return replace(write, after=replace(write.after, typed=new))
+        return replace(write, after=replace(write.after, typed_object=new))
 
 
 def _filled_in(known: Version) -> Version:
     """Return `known` with a copy of its document, which has all that kubectl is known to print."""
-    item = known.typed
+    item = known.typed_object
     assert item is not None
     document = copy.deepcopy(known.document)
     if hasattr(item, "spec") and not isinstance(document.get("spec"), dict):
         document["spec"] = {}
     for container in containers_in(document):
         container.setdefault("resources", {})  # a server always writes it
-    if known.knowledge is Knowledge.SNAPSHOT_ONLY:
+    if known.known_fields is Knowledge.SNAPSHOT_ONLY:
         add_start_settings(pod_spec_in(document) or {}, item)
     return replace(known, document=document)
 

@@ -72,13 +72,13 @@ def _with_added(snapshot: Snapshot, added: Snapshot) -> Snapshot:
     # A ConfigMap or Secret joins those of a dump. Alone, it would pass for the only one there is.
     configuration = {
         (kind, namespace, name): original
-        for (kind, namespace, name), original in added.unread_objects.items()
-        if any(listed == kind for listed, _, _ in snapshot.unread_objects)
-        and (not namespace or snapshot.has_listed(kind, namespace))
+        for (kind, namespace, name), original in added.untyped_objects.items()
+        if any(listed == kind for listed, _, _ in snapshot.untyped_objects)
+        and (not namespace or snapshot.has_listed_untyped(kind, namespace))
     }
     return replace(
         server.snapshot,
-        unread_objects={**snapshot.unread_objects, **configuration},
+        untyped_objects={**snapshot.untyped_objects, **configuration},
         what_if_added=(*snapshot.what_if_added, *names),
         notes=(*snapshot.notes, *added.notes),
         minor_notes=snapshot.minor_notes | added.minor_notes,

@@ -42,14 +42,14 @@ class DryRunResult(Record):
     """The codes under which kschedx's own model would report the server's refusal of the pod."""
     is_pod_untested: bool = False
     """Whether the pod was refused for a reason that an earlier step of the change takes away."""
-    confirmation: str = ""
+    confirmed_pod_refusal: str = ""
     """A clause on a refusal of the pod that kschedx's own model finds too; else empty.
 
     Such a refusal is not repeated in `pod_refusal`.
     """
     pod: Pod | None = None
     """A new pod of the workload, with the changes that admission has made to it."""
-    question: Any = None
+    unsent_question: Any = None
     """The `DryRunQuestion` that still has to be sent; None if there is none."""
 
 
@@ -58,11 +58,11 @@ class Validation(Record):
 
     problems: tuple[InvalidField, ...] = ()
     """The reasons why the server refuses the request or the workload's pods, or may do so."""
-    ignored: tuple[InvalidField, ...] = ()
+    ignored_by_server: tuple[InvalidField, ...] = ()
     """The unknown fields that the server drops."""
-    dropped: tuple[InvalidField, ...] = ()
+    dropped_by_tool: tuple[InvalidField, ...] = ()
     """The unknown fields that the deploy tool is known to leave out of its request."""
-    overwrites: tuple[str, ...] = ()
+    overwritten_fields: tuple[str, ...] = ()
     """The fields that another manager has set, and that the manifest changes."""
     is_malformed: bool = False
     """Whether the manifest is encrypted, or has a value of a wrong type, which is then left out."""
@@ -81,15 +81,19 @@ class Validation(Record):
         ]
 
     @property
-    def mistakes(self) -> list[InvalidField]:
+    def fields_to_correct(self) -> list[InvalidField]:
         """The fields that the user has to correct, because they are refused or silently dropped.
 
         A field that the server ignores counts if it was meant as one whose absence is refused.
         """
         refusals = self.refusals
         refused_paths = {refusal.path for refusal in refusals}
-        misspelt = (field for field in self.ignored if field.meant and field.meant in refused_paths)
-        return [*refusals, *self.dropped, *misspelt]
+        misspelt = (
+            field
+            for field in self.ignored_by_server
+            if field.meant and field.meant in refused_paths
+        )
+        return [*refusals, *self.dropped_by_tool, *misspelt]
 
     @property
     def doubts(self) -> list[InvalidField]:
@@ -106,10 +110,10 @@ class Write(Record):
 
     before: Version
     after: Version = NO_VERSION
-    named: RequestedObject | None = None
+    requested_object: RequestedObject | None = None
     """The object that was asked for, with the manifest if the request had one."""
     validation: Validation = Validation()
-    compare: Callable[[], tuple[FieldChange, ...]] = _no_changes
+    compute_changes: Callable[[], tuple[FieldChange, ...]] = _no_changes
     """A function that computes `changes`, so that the comparison runs only if it is needed."""
     is_fully_compared: bool = False
     """Whether all fields were compared, with the stored object or with its last manifest."""
@@ -121,24 +125,30 @@ class Write(Record):
 
     @property
     def name(self) -> ObjectName:
-        return self.named.object_name if self.named else ObjectName.of(self.item)
+        return (
+            self.requested_object.object_name if self.requested_object else ObjectName.of(self.item)
+        )
 
     @property
     def item(self) -> Object:
         """The typed object after the request, or else before it. One of them must exist."""
-        item = self.after.typed or self.before.typed
+        item = self.after.typed_object or self.before.typed_object
         assert item is not None
         return item
 
     @property
     def changes(self) -> tuple[FieldChange, ...]:
         """The changed fields. Of a new or unknown object, every field counts as changed."""
-        return self.compare()
+        return self.compute_changes()
 
     @property
     def is_unchanged(self) -> bool:
         """Whether the object is known to stay as it is."""
-        return self.is_fully_compared and not self.changes and self.before.typed == self.after.typed
+        return (
+            self.is_fully_compared
+            and not self.changes
+            and self.before.typed_object == self.after.typed_object
+        )
 
     @property
     def may_be_unchanged(self) -> bool:
@@ -148,16 +158,16 @@ class Write(Record):
     @property
     def may_hide_rollout(self) -> bool:
         """Whether a field that the input lacks, such as env, may change and start a rollout."""
-        old = self.before.typed
+        old = self.before.typed_object
         can_roll_out = isinstance(old, Rollable) and isinstance(old, APPLIED_WORKLOADS)
-        if not can_roll_out or self.after.typed is None:
+        if not can_roll_out or self.after.typed_object is None:
             return False
         return not (self.is_fully_compared or self.starts_rollout)
 
     @property
     def starts_rollout(self) -> bool:
-        old = self.before.typed
-        new = self.after.typed
+        old = self.before.typed_object
+        new = self.after.typed_object
         return (
             isinstance(old, Workload)
             and isinstance(new, Workload)
@@ -167,8 +177,8 @@ class Write(Record):
     @property
     def changes_spec(self) -> bool:
         """Whether the typed object is created, deleted, or changed outside its metadata."""
-        old = self.before.typed
-        new = self.after.typed
+        old = self.before.typed_object
+        new = self.after.typed_object
         if old is None or new is None:
             return old is not new
         return replace(new, metadata=old.metadata) != old
@@ -176,8 +186,8 @@ class Write(Record):
     @property
     def has_relevant_change(self) -> bool:
         """Whether the write changes anything that scheduling or a deploy tool reads."""
-        old = self.before.typed
-        new = self.after.typed
+        old = self.before.typed_object
+        new = self.after.typed_object
         if old is None or new is None or self.changes_spec:
             return self.changes_spec
         if saved_options(old) != saved_options(new):  # such as Argo CD's Prune=false
@@ -197,7 +207,7 @@ class Stored(Write):
 class Deleted(Write):
     """A deletion. It has no version `after`, and is neither validated nor compared."""
 
-    orphans: bool = False
+    orphans_dependents: bool = False
     """Whether what the object owns stays, as with `--cascade=orphan`."""
 
 
@@ -214,7 +224,7 @@ class Refused(Write):
 
 def orphans_dependents(write: Write) -> bool:
     """Return whether a write deletes an object but keeps what it owns, such as its pods."""
-    return isinstance(write, Deleted) and write.orphans
+    return isinstance(write, Deleted) and write.orphans_dependents
 
 
 def schema_in(document: Value) -> Schema:
@@ -225,7 +235,9 @@ def schema_in(document: Value) -> Schema:
 def manifests_in(writes: Iterable[Write]) -> dict[ObjectName, Any]:
     """Return the last manifest that the writes have for each object, as plain values."""
     return {
-        write.name: write.named.manifest
+        write.name: write.requested_object.manifest
         for write in writes
-        if write.named and write.named.manifest and not isinstance(write, Deleted)
+        if write.requested_object
+        and write.requested_object.manifest
+        and not isinstance(write, Deleted)
     }

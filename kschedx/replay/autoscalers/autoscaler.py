@@ -1,7 +1,7 @@
 """The interface that all autoscaler models implement, and its settings and result types.
 
-A model is made for one state of a cluster, and has two main uses. `answer` explains whether one
-Pending pod will get a new node. `plans` lists the nodes that would be added for all waiting pods,
+A model is made for one state of a cluster, and has two main uses. `predict_scale_up` explains whether one
+Pending pod will get a new node. `scale_up_plans` lists the nodes that would be added for all waiting pods,
 so that a simulation can add them.
 """
 
@@ -39,12 +39,12 @@ class AddedNode(Record):
     """A node that the autoscaler decides to add, and the pods that it is added for."""
 
     node: Node
-    like: Node
+    model_node: Node
     """The existing node whose static pods are copied to the new node.
 
-    If no existing node serves as a model, as with Karpenter, `like` is the new node itself.
+    If no existing node serves as a model, as with Karpenter, `model_node` is the new node itself.
     """
-    pods: tuple[str, ...]
+    pod_keys: tuple[str, ...]
     """The keys, "namespace/name", of the pods that the node is added for."""
     delay_seconds: Seconds = 0
     """The time for which the autoscaler waits before it orders the node."""
@@ -56,7 +56,7 @@ class AddedNode(Record):
     @property
     def is_copy(self) -> bool:
         """Whether the node is modelled on an existing one."""
-        return self.like is not self.node
+        return self.model_node is not self.node
 
 
 def unused_node_names(cluster: ClusterView) -> Iterator[str]:
@@ -68,18 +68,18 @@ def unused_node_names(cluster: ClusterView) -> Iterator[str]:
 class Autoscaler(Protocol):
     """A model of a cluster's node autoscaler, which adds nodes for unschedulable pods."""
 
-    def answer(self, pod: Pod) -> ScaleUp:
+    def predict_scale_up(self, pod: Pod) -> ScaleUp:
         """Predict whether a node is added for the pod."""
 
     def plans_node_for(self, pod: Pod) -> bool:
-        """Return whether a node is surely planned for the pod. This is a shortcut for `answer`.
+        """Return whether a node is surely planned for the pod. This is a shortcut for `predict_scale_up`.
 
-        True means that `answer` would have a node, and would not be undecided. False means nothing,
+        True means that `predict_scale_up` would have a node, and would not be undecided. False means nothing,
         so a model need not implement this.
         """
         return False
 
-    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+    def scale_up_plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         """Return the possible lists of nodes that the autoscaler would add for these pods.
 
         There is at least one list. There are several if the autoscaler's random choices matter.

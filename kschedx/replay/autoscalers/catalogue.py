@@ -42,7 +42,7 @@ _Ec2Pools = dict[tuple[Ec2Types, tuple[str, ...]], list[str]]
 class Catalogue(Record):
     """The instance types available to Karpenter, and the source of that information."""
 
-    machines: tuple[ParsedInstanceType, ...]
+    instance_types: tuple[ParsedInstanceType, ...]
     source: Why
     """The note that says where the instance types came from."""
     incomplete_pools: frozenset[str] = frozenset()

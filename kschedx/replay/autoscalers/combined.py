@@ -35,30 +35,33 @@ class TwoAutoscalers(Autoscaler):
     def _second_model(self) -> Autoscaler:
         return self._second(self._cluster)
 
-    def answer(self, pod: Pod) -> ScaleUp:
-        first = self._first.answer(pod)
+    def predict_scale_up(self, pod: Pod) -> ScaleUp:
+        first = self._first.predict_scale_up(pod)
         if first.adds_node:
             return first
-        second = self._second_model.answer(pod)
+        second = self._second_model.predict_scale_up(pod)
         if _closeness(second) > _closeness(first):
-            return second if second.adds_node else replace(second, other=first)
-        return replace(first, other=second)
+            return second if second.adds_node else replace(second, other_autoscaler_answer=first)
+        return replace(first, other_autoscaler_answer=second)
 
     def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
         return self._first.shortfalls(pod)
 
-    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+    def scale_up_plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         """Return all nodes that the two autoscalers would add for these pods.
 
         The second autoscaler gets only the pods for which the first adds no node.
         """
-        first_plan = self._first.plans(pods)[0]  # Karpenter leaves nothing to chance
-        served_keys = {key for added in first_plan for key in added.pods}
+        first_plan = self._first.scale_up_plans(pods)[0]  # Karpenter leaves nothing to chance
+        served_keys = {key for added in first_plan for key in added.pod_keys}
         remaining_pods = [pod for pod in pods if pod.key not in served_keys]
         if not remaining_pods:
             return [first_plan]
         with_new_nodes = self._cluster.with_objects([added.node for added in first_plan])
-        return [[*first_plan, *plan] for plan in self._second(with_new_nodes).plans(remaining_pods)]
+        return [
+            [*first_plan, *plan]
+            for plan in self._second(with_new_nodes).scale_up_plans(remaining_pods)
+        ]
 
     def manages(self, node: Node) -> bool:
         return self._first.manages(node) or self._second_model.manages(node)

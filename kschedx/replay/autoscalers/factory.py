@@ -111,7 +111,7 @@ def _detect_karpenter(
     @cache  # Built on first use, and shared by the models of all states of the cluster.
     def karpenter() -> Karpenter:
         types = catalogue(snapshot, ec2_instance_types, settings.instance_types)
-        return Karpenter(types, Provisioner(types.machines), Launches(snapshot))
+        return Karpenter(types, Provisioner(types.instance_types), Launches(snapshot))
 
     return lambda cluster: KarpenterAnswers(cluster, scheduler, karpenter(), on_progress)
 

@@ -6,7 +6,7 @@ what the real cluster shows: nodes that are starting already, and launches that 
 
 A pod's "own" pools are the NodePools that it is meant for, by their labels and taints. In a plan,
 a pod is `rejected` if Karpenter ignores it as invalid, and `refused` if it was tried and got no
-node. A NodePool is `skipped` if it is unusable for all pods.
+node. A NodePool is `skip_reason_by_pool` if it is unusable for all pods.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -93,7 +93,7 @@ class _Planning:
         # A later pass can only help a pod that was refused because of a NodePool's limits.
         if not any(map(is_caused_by_limits, self.first.refusals_of(pod).values())):
             return self.first
-        refusing = [plan for plan in self._all_passes if pod.key in plan.refused]
+        refusing = [plan for plan in self._all_passes if pod.key in plan.refusals_by_pod]
         return next((plan for plan in self._all_passes if plan.new_node_for(pod)), refusing[-1])
 
     def plan_if_unconstrained(self, pod: Pod, pool_name: str) -> Plan:
@@ -180,7 +180,7 @@ class KarpenterAnswers(Autoscaler):
         node = self._planning_for(pod).deciding_pass(pod).new_node_for(pod)
         return node is not None and not self._doubtful_label(node)
 
-    def answer(self, pod: Pod) -> ScaleUp:
+    def predict_scale_up(self, pod: Pod) -> ScaleUp:
         planning = self._planning_for(pod)
         plan = planning.deciding_pass(pod)
         node_pools = planning.snapshot.all(NodePool)
@@ -194,8 +194,8 @@ class KarpenterAnswers(Autoscaler):
         base = ScaleUp(
             KARPENTER,
             notes=tuple(self._notes(plan, pod)),
-            other_obstacles=other_obstacles,
-            own_pools=pools_of_pod,
+            unsuitable_group_obstacles=other_obstacles,
+            target_pools=pools_of_pod,
             has_other_pools=len(pools_of_pod) < len(node_pools),
         )
 
@@ -203,20 +203,28 @@ class KarpenterAnswers(Autoscaler):
         if starting is not None:
             failure = self._launches.failures.get(starting.labels[NODE_POOL])
             return replace(
-                base, node=_starting_node(starting), trouble=failure, retries=bool(failure)
+                base,
+                expected_node=_starting_node(starting),
+                new_node_problem=failure,
+                will_retry=bool(failure),
             )
         if (node := plan.new_node_for(pod)) is None:
             return self._explain_no_node(base, pod, planning)
         if label := self._doubtful_label(node):
             why = Why.LABEL_NOT_KNOWN.of(label=label)
-            return replace(base, answers=(GroupAnswer(node.template.name, why, decided=False),))
+            return replace(
+                base, group_answers=(GroupAnswer(node.template.name, why, is_decided=False),)
+            )
 
         # A node is planned, but the scheduler may reject it, or its launch may fail.
         expected = _new_node(node, pod)
         rejected = self._scheduler_rejection(node, pod)
         failure = self._launches.failure_for(pod.key, node.template.name)
         return replace(
-            base, node=expected, trouble=rejected or failure, retries=not rejected and bool(failure)
+            base,
+            expected_node=expected,
+            new_node_problem=rejected or failure,
+            will_retry=not rejected and bool(failure),
         )
 
     def _doubtful_label(self, node: PlannedNode) -> str:
@@ -231,21 +239,23 @@ class KarpenterAnswers(Autoscaler):
         # The pod may seem invalid only because objects that its volumes need were not read.
         if pod.key in plan.rejected and (unread := unread_kind(pod, snapshot)):
             why = Why.KIND_NOT_READ.of(kind=unread)
-            unknown = (GroupAnswer(name, why, decided=False) for name in snapshot.all(NodePool))
-            return replace(base, answers=tuple(unknown))
+            unknown = (GroupAnswer(name, why, is_decided=False) for name in snapshot.all(NodePool))
+            return replace(base, group_answers=tuple(unknown))
         if reason := _why_ignored(plan, pod, snapshot):
-            expects_fit = reason.why is Why.EXPECTED_ON
+            expects_fit = reason.kind is Why.EXPECTED_ON
             if expects_fit and reason.values["node"] not in self._launches.snapshot.all(Node):
                 # Karpenter and the scheduler disagree about a node that only the simulation has
                 # added. The real node may have other labels, so the outcome is not known.
-                unknown = (GroupAnswer(pool.name, reason, decided=False) for pool in base.own_pools)
-                return replace(base, answers=tuple(unknown))
-            return replace(base, reason=reason)
+                unknown = (
+                    GroupAnswer(pool.name, reason, is_decided=False) for pool in base.target_pools
+                )
+                return replace(base, group_answers=tuple(unknown))
+            return replace(base, pod_ignored_reason=reason)
 
         pools = PoolAnswers(
             pod_to_provision(pod, snapshot, karpenter.provisioner.settings),
             plan,
-            base.own_pools,
+            base.target_pools,
             snapshot,
             karpenter.catalogue,
             self._launches,
@@ -256,7 +266,7 @@ class KarpenterAnswers(Autoscaler):
         notes = base.notes
         if pools.has_misleading_event:
             notes = (*notes, Reason(Why.MISLEADING_EVENT))
-        return replace(base, answers=answers, retries=retries, notes=notes)
+        return replace(base, group_answers=answers, will_retry=retries, notes=notes)
 
     def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
         from kschedx.replay.autoscalers.karpenter.needs import NodePoolChangeSearch
@@ -265,15 +275,17 @@ class KarpenterAnswers(Autoscaler):
         planning = self._planning(pods)
         starting = self._starting_machines(planning.first, pods)
         unserved = [each for each in pods if each.key not in starting]
-        refused = [each for each in unserved if each.key in planning.deciding_pass(each).refused]
+        refused = [
+            each for each in unserved if each.key in planning.deciding_pass(each).refusals_by_pod
+        ]
         if not refused:
             return
         node_pools = planning.snapshot.all(NodePool)
         for pool in own_pools(node_pools.values(), pod):
             # This is None if the pool is unusable.
             room_in_limits = planning.first.unused_limits.get(pool.name)
-            sold_out = self._launches.sold_out.get(pool.name)
-            if room_in_limits is None or not pool.suits or pool.name in self._launches.failures:
+            sold_out = self._launches.sold_out_pools.get(pool.name)
+            if room_in_limits is None or not pool.suits_pod or pool.name in self._launches.failures:
                 continue
             needs = NodePoolChangeSearch(
                 node_pools[pool.name],
@@ -298,7 +310,7 @@ class KarpenterAnswers(Autoscaler):
             if other.metadata.controller == controller and other.namespace == pod.namespace
         ]
 
-    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+    def scale_up_plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         return [self.plan(pods)]
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
@@ -320,7 +332,7 @@ class KarpenterAnswers(Autoscaler):
             if keys and not (fails or self._doubtful_label(planned)):
                 nodes_with_pod_keys.append((launched_node(planned, next(names)), keys))
         return [
-            AddedNode(node, like=node, pods=tuple(keys))
+            AddedNode(node, model_node=node, pod_keys=tuple(keys))
             for node, keys in nodes_with_pod_keys
             if node.labels.get(NODE_POOL) not in self._launches.failures
         ]
@@ -358,7 +370,7 @@ class KarpenterAnswers(Autoscaler):
         for machine in machines:
             if machine.claim is not None:
                 by_claim_name[machine.claim.name] = machine
-            for pod in plan.existing.get(machine.name, ()):
+            for pod in plan.pods_by_existing_node.get(machine.name, ()):
                 planned_for_pod[pod.key] = machine
         by_pod_key = {}
         for pod in pods:
@@ -381,14 +393,14 @@ class KarpenterAnswers(Autoscaler):
 
 def _new_node(node: PlannedNode, pod: Pod) -> ExpectedNode:
     """Describe the node that a pass has planned for the pod."""
-    machines = sort_by_price(node.machines, node.requirements)
+    machines = sort_by_price(node.instance_types, node.requirements)
     price = machines[0].price(node.requirements)
     return ExpectedNode(
         pools=(node.template.name,),
         instance_types=tuple(machine.name for machine in machines),
         price=0.0 if price == UNPRICED else price,
-        pods=tuple(sorted(other.key for other in node.pods if other.key != pod.key)),
-        source=node.template.name,
+        other_pod_keys=tuple(sorted(other.key for other in node.pods if other.key != pod.key)),
+        source_name=node.template.name,
     )
 
 
@@ -398,8 +410,8 @@ def _starting_node(machine: StateNode) -> ExpectedNode:
     return ExpectedNode(
         pools=(machine.labels[NODE_POOL],),
         instance_types=(instance_type,) if instance_type else (),
-        starting=1,
-        source=machine.name,
+        starting_count=1,
+        source_name=machine.name,
         has_registered=machine.node is not None,
     )
 
@@ -414,11 +426,11 @@ def _why_ignored(plan: Plan, pod: Pod, snapshot: Snapshot) -> Reason | None:
     if pod.key in plan.not_considered:
         is_nominated = pod.status.nominated_node_name
         return Reason(Why.AWAITS_PREEMPTION) if is_nominated else IGNORES_DAEMON_PODS
-    for node_name, pods in plan.existing.items():
+    for node_name, pods in plan.pods_by_existing_node.items():
         if any(placed.key == pod.key for placed in pods):
             return Why.EXPECTED_ON.of(node=node_name)
-    refused = plan.refused.get(pod.key)
-    # `overall` is one reason for all NodePools. If some are skipped, their own reasons say more.
-    if refused is not None and refused.overall is not None and not plan.skipped:
-        return Why.QUOTED.of(text=messages.refusal_text(refused.overall))
+    refused = plan.refusals_by_pod.get(pod.key)
+    # `for_all_pools` is one reason for all NodePools. If some are skipped, their own reasons say more.
+    if refused is not None and refused.for_all_pools is not None and not plan.skip_reason_by_pool:
+        return Why.QUOTED.of(text=messages.refusal_text(refused.for_all_pools))
     return None

@@ -141,11 +141,11 @@ class Why(enum.Enum):
 class Reason(Record):
     """A kind of reason, with the names and amounts that it is about."""
 
-    why: Why
+    kind: Why
     values: Mapping[str, _Value] = field(default_factory=dict)
 
     def __hash__(self) -> int:
-        return hash((self.why, *self.values.items()))
+        return hash((self.kind, *self.values.items()))
 
 
 _Value = str | int | Cause | Reason | tuple[str | Reason, ...]

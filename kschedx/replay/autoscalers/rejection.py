@@ -19,7 +19,7 @@ def scheduler_rejection(
 ) -> Reason | None:
     """Return why the scheduler rejects the node named `node` for the pod; None if the pod fits."""
     try:
-        rules = scheduler.rules(cluster.view(pod), cluster)
+        rules = scheduler.prepare_rules(cluster.view(pod), cluster)
         return first_cause(rules.verdicts_on(cluster.nodes[node]))
     except CycleError as error:
         return Why.QUOTED.of(text=str(error))

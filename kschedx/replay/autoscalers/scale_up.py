@@ -46,15 +46,15 @@ class GroupAnswer(Record):
     name: str
     reason: Reason | None
     """The reason why this group adds no node for the pod; None if it adds one."""
-    decided: bool = True
+    is_decided: bool = True
     """Whether the snapshot has enough information about the group to decide."""
     remedy: Reason | None = None
     """What would help, if it is not a change that kschedx can simulate; usually None."""
-    closeness: int = 0
+    closeness_score: int = 0
     """A score for how close this group is to adding a node for the pod; higher is closer."""
     obstacle: Obstacle | None = None
     """The limit or failure that stops this group from adding a suitable node; None if none does."""
-    is_own: bool = True
+    is_target_pool: bool = True
     """Whether the pod is meant for this group. If not, a short answer does not mention it."""
 
 
@@ -64,12 +64,12 @@ class OwnPool(Record):
     name: str
     is_selected: bool
     """Whether the pod selects the pool's labels, apart from zones, sizes and capacity types."""
-    untolerated: tuple[str, ...]
+    untolerated_taint_keys: tuple[str, ...]
     """The keys of the pool's taints that the pod does not tolerate."""
 
     @property
-    def suits(self) -> bool:
-        return self.is_selected and not self.untolerated
+    def suits_pod(self) -> bool:
+        return self.is_selected and not self.untolerated_taint_keys
 
 
 class ExpectedNode(Record):
@@ -81,14 +81,14 @@ class ExpectedNode(Record):
     """The possible instance types, cheapest first; empty if the node group determines the type."""
     price: float = 0.0
     """The hourly on-demand price of the cheapest instance type in US dollars; 0 if unknown."""
-    pods: tuple[str, ...] = ()
+    other_pod_keys: tuple[str, ...] = ()
     """Other pending pods that would run on the same new node."""
-    starting: int = 0
+    starting_count: int = 0
     """The number of such nodes that are already starting."""
-    source: str = ""
+    source_name: str = ""
     """With Karpenter, the name of the starting NodeClaim or node, or else of the NodePool."""
     has_registered: bool = False
-    """Whether `source` names a node that has registered, and not a NodeClaim or NodePool."""
+    """Whether `source_name` names a node that has registered, and not a NodeClaim or NodePool."""
     delay_seconds: int = 0
     """How old the pod must be before the node is ordered, as an annotation of the pod demands."""
 
@@ -100,52 +100,52 @@ class ScaleUp(Record):
     """The autoscaler's name: "Karpenter" or "Cluster Autoscaler"."""
     knows_groups: bool = True
     """Whether the snapshot shows which node groups the autoscaler may scale up."""
-    node: ExpectedNode | None = None
+    expected_node: ExpectedNode | None = None
     """The node that the autoscaler would add; None if it adds none, or if that is unknown."""
-    trouble: Reason | None = None
+    new_node_problem: Reason | None = None
     """The reason why the new node may never run the pod; usually None."""
-    retries: bool = False
+    will_retry: bool = False
     """Whether the autoscaler has failed to add a node and will try again."""
-    answers: tuple[GroupAnswer, ...] = ()
+    group_answers: tuple[GroupAnswer, ...] = ()
     """The result for each NodePool or node group, in the order tried; empty if a node is added."""
-    reason: Reason | None = None
+    pod_ignored_reason: Reason | None = None
     """The reason why the autoscaler considers no group at all for the pod; usually None."""
     notes: tuple[Reason, ...] = ()
     """Notes on the data behind this prediction, and on autoscaler messages that may mislead."""
-    other_obstacles: frozenset[Obstacle] = frozenset()
+    unsuitable_group_obstacles: frozenset[Obstacle] = frozenset()
     """The limits and failures of the groups that would not take the pod anyway."""
     suitable_groups: tuple[NodeGroupStatus, ...] = ()
     """The node groups whose nodes suit the pod, if rules that depend on other nodes are ignored."""
-    own_pools: tuple[OwnPool, ...] = ()
+    target_pools: tuple[OwnPool, ...] = ()
     """With Karpenter, the NodePools that the pod is meant for."""
     has_other_pools: bool = False
-    """Whether there are NodePools beside `own_pools`."""
-    other: ScaleUp | None = None
+    """Whether there are NodePools beside `target_pools`."""
+    other_autoscaler_answer: ScaleUp | None = None
     """The answer of the cluster's second autoscaler, if neither adds a node."""
 
     @property
     def adds_node(self) -> bool | None:
         """Whether the autoscaler would add a node that runs the pod; None if that is uncertain."""
-        if self.node is not None:
-            return True if self.knows_groups and not self.trouble else None
+        if self.expected_node is not None:
+            return True if self.knows_groups and not self.new_node_problem else None
         # A `reason` for considering no group at all is a certain no, whatever the groups say.
-        undecided = any(not answer.decided for answer in self.answers)
-        return None if undecided and not self.reason else False
+        undecided = any(not answer.is_decided for answer in self.group_answers)
+        return None if undecided and not self.pod_ignored_reason else False
 
     @property
-    def undecided(self) -> bool:
+    def is_undecided(self) -> bool:
         """Whether too little is known to say if the autoscaler adds a node for the pod."""
-        return self.adds_node is None and not self.trouble
+        return self.adds_node is None and not self.new_node_problem
 
     @property
     def obstacle(self) -> Obstacle | None:
         """The limit or failure that stops the autoscaler from adding a node; None if none does."""
-        if self.node is not None:
-            # With `retries`, the trouble is a failed launch, and not that the node is unsuitable.
-            failure = self.trouble if self.retries else None
+        if self.expected_node is not None:
+            # With `will_retry`, the trouble is a failed launch, and not that the node is unsuitable.
+            failure = self.new_node_problem if self.will_retry else None
             return obstacle_in(str(failure.values.get("error", ""))) if failure else None
         nearest = self.likeliest_group
-        return nearest.obstacle if nearest is not None and not self.reason else None
+        return nearest.obstacle if nearest is not None and not self.pod_ignored_reason else None
 
     @property
     def likeliest_group(self) -> GroupAnswer | None:
@@ -153,9 +153,14 @@ class ScaleUp(Record):
 
         def likelihood(answer: GroupAnswer) -> tuple[bool, bool, bool, int]:
             # An undecided group may add a node. One with an obstacle would, if that were gone.
-            return not answer.decided, answer.is_own, bool(answer.obstacle), answer.closeness
+            return (
+                not answer.is_decided,
+                answer.is_target_pool,
+                bool(answer.obstacle),
+                answer.closeness_score,
+            )
 
-        return max(self.answers, key=likelihood, default=None)
+        return max(self.group_answers, key=likelihood, default=None)
 
 
 ReplayAutoscaler = Callable[[Pod], ScaleUp]

@@ -28,15 +28,16 @@ class UnreadNodePools(Autoscaler):
             {node_labels[NODE_POOL] for node_labels in labels if NODE_POOL in node_labels}
         )
 
-    def answer(self, pod: Pod) -> ScaleUp:
+    def predict_scale_up(self, pod: Pod) -> ScaleUp:
         if is_one_per_node(pod):
-            return ScaleUp(KARPENTER, reason=IGNORES_DAEMON_PODS)
+            return ScaleUp(KARPENTER, pod_ignored_reason=IGNORES_DAEMON_PODS)
         answers = (
-            GroupAnswer(name, Reason(Why.POOL_NOT_READ), decided=False) for name in self._pool_names
+            GroupAnswer(name, Reason(Why.POOL_NOT_READ), is_decided=False)
+            for name in self._pool_names
         )
-        return ScaleUp(KARPENTER, answers=tuple(answers))
+        return ScaleUp(KARPENTER, group_answers=tuple(answers))
 
-    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+    def scale_up_plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         return [()]
 
     def may_add_for(self, pod: Pod) -> bool:

@@ -50,20 +50,20 @@ class PreemptionCandidate(Record):
     node: str
     victims: tuple[PodView, ...]
     """The pods to evict, most important first."""
-    violations: int
+    budget_violation_count: int
     """The number of victims whose eviction violates a PodDisruptionBudget."""
     spared: tuple[PodView, ...] = ()
     """Lower-priority pods on the node that do not have to be evicted.
 
     They are listed in the order in which the scheduler decided to keep them.
     """
-    violated: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    violated_budgets_by_victim: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The PodDisruptionBudgets that evicting each victim would violate."""
     rank: tuple[float, ...] = ()
     """The candidate's value for each of the scheduler's ranking criteria; higher is better."""
-    not_checked: tuple[str, ...] = ()
+    unchecked_rules: tuple[str, ...] = ()
     """Scheduling rules that kschedx could not check."""
-    equivalent_pods: tuple[PodView, ...] = ()
+    alternative_victims: tuple[PodView, ...] = ()
     """Pods that the real scheduler may evict instead of one of the `victims`.
 
     Each of them is exactly as important as a victim, so the choice between the two is arbitrary.
@@ -81,15 +81,15 @@ class Preemption(Record):
     tried_nodes: tuple[str, ...] = ()
     candidates: Mapping[str, PreemptionCandidate] = field(default_factory=dict)
     """The nodes on which evicting pods would make room, by node name."""
-    still_rejected: Mapping[str, NodeTrace] = field(default_factory=dict)
+    still_rejecting_nodes: Mapping[str, NodeTrace] = field(default_factory=dict)
     """Nodes that would still reject the pod after all lower-priority pods were evicted."""
-    no_victims: tuple[str, ...] = ()
+    nodes_without_victims: tuple[str, ...] = ()
     """Names of the nodes that were tried but have no lower-priority pod to evict."""
-    not_helpful: tuple[str, ...] = ()
+    unresolvable_nodes: tuple[str, ...] = ()
     """Names of the nodes where evicting pods cannot help."""
-    best: tuple[str, ...] = ()
+    best_nodes: tuple[str, ...] = ()
     """Names of the best candidate nodes; more than one if they tie."""
-    decided_by: str = ""
+    deciding_criterion: str = ""
     """The name of the ranking criterion that selected the best candidates."""
     message: str = ""
     """The text about preemption that the scheduler appends to its FailedScheduling message."""
@@ -108,7 +108,7 @@ class Preemption(Record):
 
     The scheduler deallocates one of these claims, so that it can get other devices.
     """
-    undecided_by: tuple[str, ...] = ()
+    unchecked_rules: tuple[str, ...] = ()
     """Plugins and rules that kschedx does not model or could not check.
 
     They could change which nodes are the best candidates for preemption.
@@ -128,18 +128,16 @@ class Preemption(Record):
         return join_errors([failure.error for failure in self.failures]) if self.failures else ""
 
     @property
-    def nominated(self) -> tuple[str, ...]:
+    def nominatable_nodes(self) -> tuple[str, ...]:
         """Names of the nodes that the scheduler may nominate for the pod; empty if unknown."""
-        return () if self.undecided_by else self.best
+        return () if self.unchecked_rules else self.best_nodes
 
     @property
     def unknown_reason(self) -> str:
         """Why kschedx cannot tell whether preemption evicts pods; empty if it can tell."""
-        if not (self.undecided_by and self.best and self.enabled):
+        if not (self.unchecked_rules and self.best_nodes and self.enabled):
             return ""
-        return (
-            f"whether pods are evicted depends on {join_names(self.undecided_by)}, not checked here"
-        )
+        return f"whether pods are evicted depends on {join_names(self.unchecked_rules)}, not checked here"
 
 
 class Attempt(Record, dict=True):
@@ -150,21 +148,21 @@ class Attempt(Record, dict=True):
     """The scheduler's name and version, such as "kube-scheduler 1.35"."""
     retry: str = ""
     """When the scheduler retries a pending pod, such as "every second"; empty if unknown."""
-    held: PluginResult | None = None
+    pre_enqueue_rejection: PluginResult | None = None
     """The verdict that keeps the pod out of the scheduling queue (PreEnqueue), if any."""
-    prefilter: PluginResult | None = None
+    prefilter_rejection: PluginResult | None = None
     """The verdict that rejects the pod before any node is evaluated (PreFilter), if any."""
-    narrowed_to: frozenset[str] | None = None
+    prefilter_node_names: frozenset[str] | None = None
     """Names of the nodes to which PreFilter limited the search; None if it set no limit."""
-    narrowed_by: tuple[str, ...] = ()
+    narrowing_plugins: tuple[str, ...] = ()
     """Sorted names of the plugins that limited the search to certain nodes."""
     node_count: int = 0
     traces: Mapping[str, NodeTrace] = field(default_factory=dict)
     """The filter results of each evaluated node, by name, in the cluster's node order."""
     scores: Mapping[str, NodeScore] = field(default_factory=dict)
-    weights: tuple[tuple[str, int], ...] = ()
+    score_weights: tuple[tuple[str, int], ...] = ()
     """The name and weight of each score plugin, in the scheduler's order."""
-    winners: tuple[str, ...] = ()
+    best_nodes: tuple[str, ...] = ()
     """Sorted names of the highest-scoring nodes; the scheduler may choose any of them."""
     nodes_to_find: int | None = None
     """The real scheduler stops searching once it has found this many feasible nodes.
@@ -186,14 +184,14 @@ class Attempt(Record, dict=True):
     A reason is a text such as "Insufficient cpu". If the pod's status has a reason that fails this
     test, another scheduler version wrote it. None accepts every reason.
     """
-    by_nomination: bool = False
+    uses_nominated_node: bool = False
     """Whether the scheduler chooses the pod's nominated node, regardless of scores."""
     round_robin: bool = False
     """Whether the scheduler takes turns among the nodes that have the highest score.
 
     It then goes through them in reverse name order. If False, it picks one at random.
     """
-    may_reject: tuple[str, ...] = ()
+    unmodelled_filters: tuple[str, ...] = ()
     """Plugins that kschedx does not model and that may reject the pod."""
     error: str = ""
     """The scheduler's message if scheduling or preemption ends in an error; otherwise empty."""
@@ -203,14 +201,14 @@ class Attempt(Record, dict=True):
     """The cause of the scheduler's error, if known."""
 
     @cached_property
-    def grouped(self) -> Traces:
+    def grouped_traces(self) -> Traces:
         """The `traces`, grouped into nodes that give the same causes apart from amounts."""
         return Traces.of(self.traces)
 
     @cached_property
-    def feasible(self) -> tuple[str, ...]:
+    def feasible_nodes(self) -> tuple[str, ...]:
         """Names of the nodes that the pod fits, in the cluster's node order."""
-        return self.grouped.nodes_with_outcome(FITS)
+        return self.grouped_traces.nodes_with_outcome(FITS)
 
     @cached_property
     def outcome(self) -> FilterResult:
@@ -220,12 +218,12 @@ class Attempt(Record, dict=True):
         but one might. If the pod is rejected before any node is evaluated, the outcome of that
         rejection is used.
         """
-        if self.held is not None:
-            return self.held.outcome
-        if self.prefilter is not None:
-            return self.prefilter.outcome
+        if self.pre_enqueue_rejection is not None:
+            return self.pre_enqueue_rejection.outcome
+        if self.prefilter_rejection is not None:
+            return self.prefilter_rejection.outcome
         # Outcomes are ordered from best to worst.
-        outcomes = (group.example.outcome for group in self.grouped.alike)
+        outcomes = (group.first_trace.outcome for group in self.grouped_traces.alike)
         return min(outcomes, default=FilterResult.UNRESOLVABLE)
 
 

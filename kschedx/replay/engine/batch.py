@@ -28,7 +28,7 @@ class QueueState(Record):
     capability: Amounts | None = None
     """The resource limit in the queue's spec.capability; None if it sets none."""
     guarantee: Amounts = field(default_factory=dict)
-    at_most: Amounts = field(default_factory=dict)
+    hard_limit: Amounts = field(default_factory=dict)
     """The maximum resources that the queue can ever use.
 
     This is the cluster's total minus what is guaranteed to other queues. If the queue's
@@ -53,7 +53,7 @@ class QueueState(Record):
 
     The fraction is computed for each resource, and this is the highest one.
     """
-    phases: Mapping[str, int] = field(default_factory=dict)
+    group_count_by_phase: Mapping[str, int] = field(default_factory=dict)
     """The number of PodGroups in each phase (Pending, Inqueue, Running, ...) after the session."""
 
 
@@ -66,7 +66,7 @@ class GroupMember(Record):
     """The pod's task status in Volcano, such as Pending, Allocated, Pipelined or Running."""
     node: str = ""
     """The node on which the pod runs or would be placed; empty if there is none."""
-    alternatives: tuple[str, ...] = ()
+    tied_nodes: tuple[str, ...] = ()
     """Nodes that score as high as the node chosen for the pod.
 
     The real scheduler picks one of the tied nodes at random.
@@ -102,15 +102,15 @@ class Group(Record):
     phase: str
     members: tuple[GroupMember, ...] = ()
     """The group's pods, in the snapshot's order."""
-    not_admitted: tuple[Cause, ...] = ()
+    not_admitted_causes: tuple[Cause, ...] = ()
     """Causes that kept the group from being admitted to its queue in this session."""
-    waits: tuple[Cause, ...] = ()
+    waiting_causes: tuple[Cause, ...] = ()
     """Causes that keep the whole group from starting. Causes for a single pod are in `members`."""
     message: str = ""
     """The scheduler's message about the group; empty if there is none."""
 
     @property
-    def placed(self) -> int:
+    def placed_count(self) -> int:
         """The number of pods in the PodGroup that are running or have been assigned a node."""
         return sum(member.has_node for member in self.members)
 
@@ -155,18 +155,18 @@ class Batch(Record):
     binds: Mapping[str, str] = field(default_factory=dict)
     """The node to which each pod is bound in this session, by pod key."""
     evictions: tuple[BatchEviction, ...] = ()
-    by_chance: bool = False
+    depends_on_chance: bool = False
     """Whether the real scheduler may decide differently, because some choices are random."""
     not_modelled: tuple[str, ...] = ()
     """Features that the configuration or the PodGroups use but that kschedx does not model."""
-    may_refuse: tuple[str, ...] = ()
+    unmodelled_blocking_features: tuple[str, ...] = ()
     """Scheduler features that kschedx does not model and that may block a PodGroup.
 
     Because of them, a group that starts in the simulation may not start in the real cluster.
     """
-    may_evict: tuple[str, ...] = ()
+    unmodelled_evicting_features: tuple[str, ...] = ()
     """Features that kschedx does not model, and that may evict pods for a pending PodGroup."""
-    assumed: str = ""
+    default_config_reason: str = ""
     """The reason why kschedx had to assume the scheduler's default configuration.
 
     Empty if the cluster's actual configuration is known.

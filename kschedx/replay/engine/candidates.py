@@ -33,7 +33,7 @@ The function rates a candidate node. A higher rating is better.
 """
 
 COMMON_CRITERIA: Final[tuple[Criterion, ...]] = (
-    ("fewest disruption budgets violated", lambda c: -c.violations),
+    ("fewest disruption budgets violated", lambda c: -c.budget_violation_count),
     (
         "lowest priority of its most important victim",
         lambda c: -c.victims[0].priority if c.victims else 0,
@@ -96,5 +96,5 @@ def displaced_nominees(pod: PodView, node: str, cluster: ClusterView) -> tuple[P
 
     They lose their nomination if `pod` is nominated to that node.
     """
-    nominated = cluster.nominated.get(node, ())
+    nominated = cluster.nominated_pods.get(node, ())
     return tuple(other for other in nominated if other.priority < pod.priority)

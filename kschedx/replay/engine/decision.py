@@ -17,11 +17,11 @@ from kschedx.replay.engine.causes.cause import FilterResult
 class Decision(Record):
     """The outcome of one scheduling attempt, without the details for each node."""
 
-    winners: tuple[str, ...] = ()
+    best_nodes: tuple[str, ...] = ()
     """Names of the highest-scoring nodes; empty if the pod fits no node."""
-    rejected_by: frozenset[str] = frozenset()
+    rejecting_plugins: frozenset[str] = frozenset()
     """Names of the plugins that rejected the pod. Upstream: Diagnosis.UnschedulablePlugins."""
-    causes: Mapping[str, int] = field(default_factory=dict)
+    node_count_by_cause: Mapping[str, int] = field(default_factory=dict)
     """The number of nodes that reject the pod for each cause, largest number first.
 
     The key is the text of the cause, such as "insufficient cpu".
@@ -35,7 +35,7 @@ class Decision(Record):
 def decision_of(attempt: Attempt) -> Decision:
     """Reduce a scheduling attempt to the summary that a simulation needs."""
     return Decision(
-        attempt.winners,
+        attempt.best_nodes,
         rejecting_plugins(attempt),
         node_counts_by_cause(attempt),
         attempt.node_count,
@@ -50,26 +50,28 @@ def rejecting_plugins(attempt: Attempt) -> frozenset[str]:
     Upstream: Diagnosis.UnschedulablePlugins.
     """
     # A plugin that limited the search to certain nodes has in effect rejected all other nodes.
-    if attempt.prefilter is not None:
-        prefilter_plugin = {attempt.prefilter.plugin} - {""}
-        return frozenset({*prefilter_plugin, *attempt.narrowed_by})
+    if attempt.prefilter_rejection is not None:
+        prefilter_plugin = {attempt.prefilter_rejection.plugin} - {""}
+        return frozenset({*prefilter_plugin, *attempt.narrowing_plugins})
     # The real scheduler stops at the first plugin that rejects a node.
-    first_verdicts = (group.template.reported_verdict for group in attempt.grouped.alike)
+    first_verdicts = (
+        group.template_trace.reported_verdict for group in attempt.grouped_traces.alike
+    )
     plugins = (verdict.plugin for verdict in first_verdicts if verdict is not None)
-    return frozenset({*plugins, *attempt.narrowed_by})
+    return frozenset({*plugins, *attempt.narrowing_plugins})
 
 
 def node_counts_by_cause(attempt: Attempt) -> dict[str, int]:
     """Count the nodes that each cause rules out, keyed by the cause's text."""
-    if attempt.prefilter is not None:
-        sentences = (cause.sentence() for cause in attempt.prefilter.causes)
+    if attempt.prefilter_rejection is not None:
+        sentences = (cause.sentence() for cause in attempt.prefilter_rejection.causes)
         return dict.fromkeys(sentences, attempt.node_count)
     counts = Counter[str]()
     # The nodes of a group reject the pod in the same way, and `group.like` stands for them all.
-    for group in attempt.grouped.alike:
-        if first_verdict := group.template.reported_verdict:
-            node_count = len(group.causes)  # it has one entry for each node
-            counts.update({cause.subject(): node_count for cause in first_verdict.causes})
+    for group in attempt.grouped_traces.alike:
+        if first_verdict := group.template_trace.reported_verdict:
+            node_count = len(group.causes_by_node)  # it has one entry for each node
+            counts.update({cause.short_label(): node_count for cause in first_verdict.causes})
     return sort_by_count(counts)
 
 
@@ -98,7 +100,7 @@ def _unknown_reason(attempt: Attempt) -> str:
         return attempt.error
     if attempt.preemption is not None:
         return attempt.preemption.unknown_reason
-    if attempt.winners or attempt.outcome is not FilterResult.NOT_CHECKED:
+    if attempt.best_nodes or attempt.outcome is not FilterResult.NOT_CHECKED:
         return ""
     _, sentence = min(_unchecked_causes(attempt), default=(0, "no rule could be decided"))
     return sentence

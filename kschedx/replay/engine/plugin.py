@@ -41,9 +41,9 @@ class Prepared(Record):
     """Plugin-specific state, which is passed back to the plugin for each node."""
     skip: bool = False
     """Whether to skip the plugin's `filter`, because the plugin does not apply to this pod."""
-    rejects: tuple[Cause, ...] = ()
+    rejection_causes: tuple[Cause, ...] = ()
     """Causes that rule out every node at once."""
-    nodes: frozenset[str] | None = None
+    allowed_nodes: frozenset[str] | None = None
     """Names of the only nodes to evaluate; None for all nodes."""
 
 
@@ -79,17 +79,17 @@ class Reads(enum.IntEnum):
 class Plugin:
     """Base class of filter and score plugins.
 
-    A plugin can declare which inputs it reads, for example by overriding `reads`. The scheduler
+    A plugin can declare which inputs it reads, for example by overriding `pod_parts_read`. The scheduler
     caches the plugin's results only if it does so.
     """
 
     name: ClassVar[str]
     """The plugin's upstream name, as written in a scheduler configuration."""
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         """Return how much of the pod the plugin reads: only its namespace and spec, or all of it.
 
-        A filter plugin declares its other inputs in `reads_beyond_node`.
+        A filter plugin declares its other inputs in `depends_on_other_nodes`.
         """
         return Reads.NAME
 
@@ -104,7 +104,7 @@ class FilterPlugin(Plugin):
     needs_prefilter: ClassVar[bool] = False
     """Whether, in kube-scheduler, this plugin's Filter fails if its PreFilter has not run."""
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
         """Return whether filtering a node also depends on other nodes, their pods, or claims.
 
         An override of this method may read only the pod, `cluster.snapshot` and
@@ -116,9 +116,9 @@ class FilterPlugin(Plugin):
         """Return the node labels through which pods on other nodes can affect a node's result.
 
         Only nodes with the same value of such a label affect each other. Returns None if the result
-        may depend on more. An override may read only what `reads_beyond_node` may read.
+        may depend on more. An override may read only what `depends_on_other_nodes` may read.
         """
-        return None if self.reads_beyond_node(pod, cluster) else frozenset()
+        return None if self.depends_on_other_nodes(pod, cluster) else frozenset()
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         """Compute the data that `filter` needs for this pod and that is the same for all nodes."""
@@ -147,12 +147,14 @@ class FilterPlugin(Plugin):
         """
         return None
 
-    def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+    def group_equivalent_nodes(
+        self, state: Any, cluster: ClusterView
+    ) -> Iterable[Sequence[NodeView]]:
         """Return groups of nodes for which `filter` and `add_details` give the same result.
 
         Only one node of each group is then filtered. Nodes that the plugin accepts may be left out.
         """
-        return cluster.index.one_per_group  # each node in a group of its own
+        return cluster.node_index.one_per_group  # each node in a group of its own
 
     def add_details(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
         """Return `causes` with details added for display."""
@@ -177,17 +179,17 @@ class NodeFilter(FilterPlugin):
     def state_key(self, state: Hashable) -> Hashable:
         return state
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
         return False
 
 
 class ClaimFilter(FilterPlugin):
     """A filter plugin that also reads the PersistentVolumeClaims of the pod's volumes."""
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         """Return Reads.NAME if the pod has an ephemeral volume, otherwise Reads.SPEC.
 
         The pod's name matters because the claim of an ephemeral volume is named after the pod.
@@ -195,7 +197,7 @@ class ClaimFilter(FilterPlugin):
         ephemeral = any(volume.ephemeral is not None for volume in pod.pod.spec.volumes)
         return Reads.NAME if ephemeral else Reads.SPEC
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
         return any(v.persistent_volume_claim or v.ephemeral for v in pod.pod.spec.volumes)
 
 

@@ -63,7 +63,7 @@ class QueuedPod(Record, gc=False):
     sequence: int
     """A counter that orders pods with the same timestamp."""
     attempts: int = 0
-    rejected_by: frozenset[str] = frozenset()
+    rejecting_plugins: frozenset[str] = frozenset()
     """Names of the plugins that last rejected the pod. Upstream: UnschedulablePlugins."""
 
     @property
@@ -133,7 +133,7 @@ class SimulatedQueue:
         still swap it with the next pod.
         """
 
-    def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
+    def requeue_for_event(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
         """Requeue the pods that the event may make schedulable; return them in queue order."""
         raise NotImplementedError
 

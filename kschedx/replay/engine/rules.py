@@ -27,20 +27,20 @@ class Rules:
     """
 
     pod: PodView
-    rejection: PluginResult | None
+    prefilter_rejection: PluginResult | None
     """The verdict that rejects the pod before any node is evaluated, if any."""
-    narrowed_to: frozenset[str] | None
+    prefilter_node_names: frozenset[str] | None
     """Names of the only nodes that are evaluated; None for all nodes."""
-    narrowed_by: tuple[str, ...]
+    narrowing_plugins: tuple[str, ...]
     """Sorted names of the plugins that limited the search to certain nodes."""
     not_checked: tuple[PluginResult, ...]
     """The results of the filter rules that kschedx could not check for this pod.
 
     They are the same for every node.
     """
-    configured: tuple[str, ...]
+    configured_plugins: tuple[str, ...]
     """Names of all the scheduler's filter rules, in the order in which it runs them."""
-    applicable: tuple[str, ...]
+    applicable_plugins: tuple[str, ...]
     """Names of the filter rules that apply to this pod."""
 
     def trace(
@@ -76,7 +76,7 @@ class Rules:
 
     def traces(self, cluster: ClusterView, *, every: bool) -> Traces:
         """Run the filters on every node that the scheduler evaluates, in the cluster's order."""
-        names = self.narrowed_to
+        names = self.prefilter_node_names
         nodes: Collection[NodeView] = cluster.nodes.values()
         if names is not None:
             nodes = [cluster.nodes[name] for name in names if name in cluster.nodes]
@@ -87,7 +87,7 @@ class Rules:
 
     def evaluates(self, node: str) -> bool:
         """Return whether the scheduler looks at this node, which PreFilter may have excluded."""
-        return self.narrowed_to is None or node in self.narrowed_to
+        return self.prefilter_node_names is None or node in self.prefilter_node_names
 
     def fits(
         self,
@@ -100,7 +100,7 @@ class Rules:
 
         The pods in `removed` are first taken off the node, and those in `added` are put on it.
         """
-        if self.rejection is not None or not self.evaluates(node.name):
+        if self.prefilter_rejection is not None or not self.evaluates(node.name):
             return False
         try:
             trace = self.trace(node, removed=removed, added=added, every=False)
@@ -110,8 +110,8 @@ class Rules:
 
     def verdicts_on(self, node: NodeView) -> tuple[PluginResult, ...]:
         """Return all verdicts that keep the pod off the node, including those from PreFilter."""
-        if self.rejection is not None:
-            return (self.rejection,)
+        if self.prefilter_rejection is not None:
+            return (self.prefilter_rejection,)
         verdicts = self.trace(node).verdicts
         if not verdicts and not self.evaluates(node.name):
             return (self._excluded_verdict(),)
@@ -126,8 +126,8 @@ class Rules:
         Capacity reserved for nominated pods is ignored, because the running pod already has its
         resources.
         """
-        if self.rejection is not None:
-            return (self.rejection,)
+        if self.prefilter_rejection is not None:
+            return (self.prefilter_rejection,)
         trace = self.trace(node, removed=removed)
         verdicts = () if trace.fits_without_nominated else trace.verdicts
         if not verdicts and not self.evaluates(node.name):
@@ -137,7 +137,7 @@ class Rules:
     def _excluded_verdict(self) -> PluginResult:
         """Return the verdict for a node that PreFilter has left out of the search."""
         # The verdict has no single plugin: its cause names all that have narrowed the search.
-        return PluginResult(plugin="", causes=(ExcludedByPreFilter(self.narrowed_by),))
+        return PluginResult(plugin="", causes=(ExcludedByPreFilter(self.narrowing_plugins),))
 
 
 class IgnoredRejection(Record):
@@ -153,7 +153,7 @@ class IgnoredRejection(Record):
 
     The pod's other claims are still checked.
     """
-    rules: tuple[str, ...] = ()
+    skipped_plugins: tuple[str, ...] = ()
     """The scheduler plugins that the simulation skips, because they reject the pod on all nodes.
 
     Empty if it is enough to ignore the claims listed in `claims`.
@@ -166,18 +166,18 @@ class HypotheticalRules(Record):
     Such a problem, for example a missing claim, rejects the pod before any node is evaluated.
     """
 
-    resolved: tuple[IgnoredRejection, ...]
+    ignored_rejections: tuple[IgnoredRejection, ...]
     """The pod's problems that are assumed to be fixed, such as a missing claim.
 
     They are in the order in which the scheduler would find them. It reports only the first.
     """
     rules: Rules | None
-    """The filter rules that remain once the `resolved` rejections are assumed to be fixed.
+    """The filter rules that remain once the `ignored_rejections` rejections are assumed to be fixed.
 
     None if the scheduling cycle would then end in an error.
     """
     error: str = ""
-    """The error that the scheduler would report after the `resolved` rejections are fixed."""
+    """The error that the scheduler would report after the `ignored_rejections` rejections are fixed."""
 
 
 def without_claims(

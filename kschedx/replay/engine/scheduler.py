@@ -45,7 +45,7 @@ class Ability(enum.Enum):
     SIMULATE = "play what happens over time"
     """The engine can be used in simulations: it implements `queue`."""
     BATCH = "decide about queues and groups of pods"
-    """The engine schedules queues and PodGroups: it implements `batch` and `victims`."""
+    """The engine schedules queues and PodGroups: it implements `run_batch_session` and `victims`."""
 
 
 class Scheduler:
@@ -99,7 +99,7 @@ class Scheduler:
         """Try to schedule one pod."""
         return self.session((pod,), cluster, every_rule=every_rule, dry_runs=dry_runs)[pod.key]
 
-    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
+    def pre_enqueue_rejection(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
         """Return the verdict that keeps the pod out of the scheduling queue, if any."""
         return None
 
@@ -129,7 +129,7 @@ class Scheduler:
         """
         return pod.key
 
-    def decisions(self) -> Decisions:
+    def new_decision_cache(self) -> Decisions:
         """Return a new cache for this scheduler's decisions.
 
         Several simulation runs can share the cache.
@@ -150,7 +150,7 @@ class Scheduler:
 
     # Methods for engines with Ability.FILTER_NODE
 
-    def rules(self, pod: PodView, cluster: ClusterView) -> Rules:
+    def prepare_rules(self, pod: PodView, cluster: ClusterView) -> Rules:
         """Prepare the pod's filter rules for this cluster.
 
         Raise CycleError if the real scheduler would end the cycle with an error, and KeyError if
@@ -167,10 +167,10 @@ class Scheduler:
         if not self.serves(pod):
             return None
         try:
-            rules = self.rules(pod, cluster)
+            rules = self.prepare_rules(pod, cluster)
         except CycleError:
             return None
-        return rules if rules.rejection is None else None
+        return rules if rules.prefilter_rejection is None else None
 
     def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
         """Prepare the pod's filter rules as if its cluster-wide problems were fixed.
@@ -179,7 +179,7 @@ class Scheduler:
         """
         raise NotImplementedError
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
         """Return whether a change on one node can affect whether the pod fits another node."""
         return True
 
@@ -204,7 +204,9 @@ class Scheduler:
 
     # Methods for engines with Ability.BATCH
 
-    def batch(self, cluster: ClusterView, on_progress: OnProgress = no_progress) -> Batch:
+    def run_batch_session(
+        self, cluster: ClusterView, on_progress: OnProgress = no_progress
+    ) -> Batch:
         """Run one scheduling session over all queues and PodGroups."""
         raise NotImplementedError
 

@@ -93,38 +93,38 @@ C = TypeVar("C", bound=Cause)
 class AlikeNodes(Record, dict=True, eq=False):
     """A group of nodes with the same causes in the same order, apart from the amounts in them."""
 
-    template: NodeTrace
+    template_trace: NodeTrace
     """A template for the traces of the group's nodes: it has the same plugins and kinds of causes.
 
-    Do not rely on its node name or its amounts. Use `example` or `trace_of` for those.
+    Do not rely on its node name or its amounts. Use `first_trace` or `trace_of` for those.
     """
-    causes: dict[str, tuple[Cause, ...]]
+    causes_by_node: dict[str, tuple[Cause, ...]]
     """The causes on each node, by node name, in the cluster's node order."""
     positions: list[int]
     """The position of each of these nodes among all evaluated nodes."""
 
     @cached_property
-    def example(self) -> NodeTrace:
+    def first_trace(self) -> NodeTrace:
         """The trace of the group's first node."""
-        return self.trace_of(next(iter(self.causes)))
+        return self.trace_of(next(iter(self.causes_by_node)))
 
     def trace_of(self, node: str) -> NodeTrace:
         """Build the trace of one node of the group from the template and the node's own causes."""
-        if node == self.template.node:
-            return self.template
+        if node == self.template_trace.node:
+            return self.template_trace
         # The node's causes are stored flat. Each plugin takes as many as it has in the template.
-        node_causes = iter(self.causes[node])
+        node_causes = iter(self.causes_by_node[node])
         verdicts = [
             PluginResult(verdict.plugin, tuple(islice(node_causes, len(verdict.causes))))
-            for verdict in self.template.verdicts
+            for verdict in self.template_trace.verdicts
         ]
-        return NodeTrace(node, tuple(verdicts), self.template.fits_without_nominated)
+        return NodeTrace(node, tuple(verdicts), self.template_trace.fits_without_nominated)
 
     def cause_at(self, index: int) -> Mapping[str, Cause]:
         """Return each node's counterpart of `example.causes[index]`, by node name."""
         if index not in self._cause_at:
-            causes = map(itemgetter(index), self.causes.values())
-            self._cause_at[index] = dict(zip(self.causes, causes, strict=True))
+            causes = map(itemgetter(index), self.causes_by_node.values())
+            self._cause_at[index] = dict(zip(self.causes_by_node, causes, strict=True))
         return self._cause_at[index]
 
     @cached_property
@@ -140,7 +140,7 @@ def _group_nodes(rows: Iterable[_Row], template_of: Callable[[str], NodeTrace]) 
     """Group the nodes with equal keys.
 
     `template_of` is called with the name of each group's first node, and gives
-    `AlikeNodes.template`.
+    `AlikeNodes.template_trace`.
     """
     groups: dict[Hashable, AlikeNodes] = {}
     for position, name, key, causes in rows:
@@ -148,7 +148,7 @@ def _group_nodes(rows: Iterable[_Row], template_of: Callable[[str], NodeTrace]) 
         if group is None:
             group = groups[key] = AlikeNodes(template_of(name), {}, [])
         group.positions.append(position)
-        group.causes[name] = causes
+        group.causes_by_node[name] = causes
     return list(groups.values())
 
 
@@ -166,7 +166,7 @@ def _pattern_of(plugin: str, causes: Iterable[Cause]) -> Hashable:
     """Return a key that is equal for a plugin's verdicts that differ only in their amounts."""
     pattern: tuple[Hashable, ...] = (plugin,)
     for cause in causes:  # called for every node: a comprehension is slower
-        pattern += (cause.pattern(),)
+        pattern += (cause.grouping_key(),)
     return pattern
 
 
@@ -194,7 +194,7 @@ class Traces(Mapping[str, NodeTrace]):
         """The trace of every node. It is built late, as most explanations need only the groups."""
         traces_by_group = []
         for group in self.alike:
-            traces = {node: group.trace_of(node) for node in group.causes}
+            traces = {node: group.trace_of(node) for node in group.causes_by_node}
             traces_by_group.append((group, traces))
         return self.merge(traces_by_group)
 
@@ -202,7 +202,7 @@ class Traces(Mapping[str, NodeTrace]):
         has_built_all_traces = "_by_node" in self.__dict__  # where cached_property stores them
         if not has_built_all_traces and len(self.alike) <= _MAX_GROUPS_TO_SEARCH:
             for group in self.alike:
-                if name in group.causes:
+                if name in group.causes_by_node:
                     return group.trace_of(name)
         return self._by_node[name]
 
@@ -225,27 +225,29 @@ class Traces(Mapping[str, NodeTrace]):
         return self._by_node.items()
 
     @cached_property
-    def causes(self) -> Mapping[str, tuple[Cause, ...]]:
+    def causes_by_node(self) -> Mapping[str, tuple[Cause, ...]]:
         """The causes on each node, by node name."""
-        return self.merge([(group, group.causes) for group in self.alike])
+        return self.merge([(group, group.causes_by_node) for group in self.alike])
 
     def nodes_with_outcome(self, outcome: FilterResult) -> tuple[str, ...]:
         """Return the names of the nodes that have this outcome, in the cluster's order."""
-        return self.nodes_in(group for group in self.alike if group.template.outcome is outcome)
+        return self.nodes_in(
+            group for group in self.alike if group.template_trace.outcome is outcome
+        )
 
     @cached_property
     def insufficient_by_resource(self) -> Mapping[str, Mapping[str, InsufficientResource]]:
         """The causes that report too little of a resource, by resource and node, in no order."""
         by_resource: dict[str, dict[str, Any]] = {}
         for group in self.alike:
-            for index, cause in enumerate(group.example.causes):
+            for index, cause in enumerate(group.first_trace.causes):
                 if isinstance(cause, InsufficientResource):
                     by_resource.setdefault(cause.resource, {}).update(group.cause_at(index))
         return by_resource
 
     def example_causes(self, kind: type[C]) -> list[C]:
         """Return the causes of this type on the first node of each group."""
-        return [c for group in self.alike for c in group.example.causes if isinstance(c, kind)]
+        return [c for group in self.alike for c in group.first_trace.causes if isinstance(c, kind)]
 
     def split_by(self, *sets: Collection[str]) -> Sequence[AlikeNodes]:
         """Return the groups of `alike`, split further by the given sets of node names.
@@ -257,10 +259,16 @@ class Traces(Mapping[str, NodeTrace]):
 
         def split(group: AlikeNodes) -> list[AlikeNodes]:
             # A node's key has one bool for each set, which tells whether the node is in that set.
-            memberships = (map(names.__contains__, group.causes) for names in sets)
+            memberships = (map(names.__contains__, group.causes_by_node) for names in sets)
             keys = zip(*memberships, strict=True)
-            rows = zip(group.positions, group.causes, keys, group.causes.values(), strict=True)
-            return _group_nodes(rows, lambda _: group.template)
+            rows = zip(
+                group.positions,
+                group.causes_by_node,
+                keys,
+                group.causes_by_node.values(),
+                strict=True,
+            )
+            return _group_nodes(rows, lambda _: group.template_trace)
 
         return sorted(chain(*map(split, self.alike)), key=lambda group: group.positions[0])
 

@@ -102,11 +102,11 @@ class KueueState:
                 local_queue = self.local_queue(applicant.workload)
                 # Quota that comes back from a stopped LocalQueue does not make Kueue retry others.
                 is_running = local_queue is not None and local_queue.spec.stop_policy == NOT_STOPPED
-                queue.tree.needs_wake |= is_running
-                queue.tree.needs_reconcile |= queue.is_in_nested_cohort
+                queue.cohort_tree.needs_wake |= is_running
+                queue.cohort_tree.needs_reconcile |= queue.is_in_nested_cohort
             applicant.held_pod_sets = None
             applicant.last_try = None
-            applicant.checks = ()
+            applicant.admission_checks = ()
             self._enqueue(applicant, applicant.eviction.reason if applicant.eviction else "")
         return bool(evicted)
 
@@ -124,7 +124,7 @@ class KueueState:
             queue = ClusterQueueState(item, tuple(self._find_inactivity_reasons(item)))
             self.queues[name] = queue
             if parent := cohorts.get(item.spec.cohort_name):
-                queue.join(parent, active=not queue.inactive)
+                queue.join(parent, active=not queue.inactive_reasons)
             elif item.spec.cohort_name:  # `cohorts` lacks only those whose parents form a cycle
                 self.queues_in_cohort_cycle.add(name)
         # The deepest cohorts join first, because each passes its children's quota on to its parent.
@@ -133,10 +133,12 @@ class KueueState:
                 cohorts[name].join(cohorts[cohort_specs[name].parent_name])
         flavors = {name: flavor.spec for name, flavor in self.snapshot.all(ResourceFlavor).items()}
         for name, queue in self.queues.items():
-            root = queue.path[-1]
-            queue.tree = self.trees.setdefault(root, CohortTree(root, self.settings, flavors))
-            if not queue.inactive and name not in self.queues_in_cohort_cycle:
-                queue.tree.queues.append(queue)
+            root = queue.path_to_root[-1]
+            queue.cohort_tree = self.trees.setdefault(
+                root, CohortTree(root, self.settings, flavors)
+            )
+            if not queue.inactive_reasons and name not in self.queues_in_cohort_cycle:
+                queue.cohort_tree.queues.append(queue)
 
     def _find_inactivity_reasons(self, cluster_queue: ClusterQueue) -> Iterator[Inactivity]:
         """Yield the reasons why a ClusterQueue admits nothing; none if it is active."""
@@ -166,7 +168,7 @@ class KueueState:
             ("AdmissionCheckInactive", AdmissionCheck, inactive_checks),
         ):
             # If a kind was not read, an object that seems to be missing may well exist.
-            if names and snapshot.read(kind):
+            if names and snapshot.was_read(kind):
                 yield Inactivity(reason, tuple(names))
 
     def _add_workload(self, workload: KueueWorkload) -> Applicant:
@@ -176,7 +178,7 @@ class KueueState:
         created = _epoch_seconds(workload.metadata.creation_timestamp) or math.inf
         applicant = Applicant(workload, created)
         if evicted := status.condition("Evicted", "True"):
-            applicant.eviction = WorkloadEviction(evicted.reason, recorded=True)
+            applicant.eviction = WorkloadEviction(evicted.reason, is_in_status=True)
             strategy = self.settings.wait_for_pods_ready.requeuing_strategy
             # After these evictions, Kueue orders a Workload by the time of its eviction instead of
             # its creation. Upstream: GetQueueOrderTimestamp.
@@ -208,7 +210,7 @@ class KueueState:
             if any(policy != NOT_STOPPED for policy in stop_policies.values()):
                 return False
             if any(check.state != "Ready" for check in status.admission_checks):
-                applicant.checks = tuple(check.name for check in status.admission_checks)
+                applicant.admission_checks = tuple(check.name for check in status.admission_checks)
 
         if workload.spec.active:
             reasons = [
@@ -258,7 +260,7 @@ class KueueState:
             count = counts[pod_set.name]
             demand = self._counter.demand(workload.namespace, pod_set.template.spec)
             demands.append(demand)
-            wanted.append(PodSetQuota(pod_set.name, count, demand.times(count)))
+            wanted.append(PodSetQuota(pod_set.name, count, demand.total_requests(count)))
             shapes.append((pod_set.name, count, pod_set.min_count, demand.shape))
         applicant.demands = tuple(demands)
         applicant.wanted_pod_sets = tuple(wanted)
@@ -275,14 +277,14 @@ class KueueState:
             # Unless reading was limited to another namespace, a snapshot with any LocalQueues is
             # taken to have all of them.
             in_scope = self.snapshot.only_namespace in (None, workload.namespace)
-            was_read = in_scope and self.snapshot.read(LocalQueue)
+            was_read = in_scope and self.snapshot.was_read(LocalQueue)
             return QueueObstacle.NO_LOCAL_QUEUE if was_read else QueueObstacle.NOT_READ
         if local_queue.spec.stop_policy != NOT_STOPPED:
             return QueueObstacle.LOCAL_QUEUE_STOPPED
         if queue is None:
-            was_read = self.snapshot.read(ClusterQueue)
+            was_read = self.snapshot.was_read(ClusterQueue)
             return QueueObstacle.NO_CLUSTER_QUEUE if was_read else QueueObstacle.NOT_READ
-        if queue.inactive:
+        if queue.inactive_reasons:
             return QueueObstacle.CLUSTER_QUEUE_INACTIVE
         return QueueObstacle.NOT_READ if queue.name in self.queues_in_cohort_cycle else None
 

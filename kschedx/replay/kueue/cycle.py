@@ -100,13 +100,13 @@ def _state_of_head(applicant: Applicant) -> Hashable:
     last_try = applicant.last_try
     status: Hashable = None
     if last_try is not None:
-        status = (last_try.obstacle, *(pod_set.misfits for pod_set in last_try.pod_sets))
+        status = (last_try.obstacle, *(pod_set.flavor_rejections for pod_set in last_try.pod_sets))
     return applicant, status, *applicant.starts.items()
 
 
 def _nominate_head(applicant: Applicant, queue: ClusterQueueState) -> QueueHead:
     """Propose flavors and victims for a head, continuing where its last try has stopped."""
-    tree = queue.tree
+    tree = queue.cohort_tree
     last_cycle, last_generation = applicant.tried_at
     missed_a_cycle = tree.cycles > last_cycle + 1
     if missed_a_cycle and queue.generation > last_generation:
@@ -164,7 +164,7 @@ class _AdmissionCycle:
         """
         obstacle = choice.result.obstacle
         usage = choice.usage
-        applicant.behind = ""
+        applicant.blocking_workload_key = ""
         if obstacle is QueueObstacle.NO_FLAVOR:
             return obstacle
         if obstacle is QueueObstacle.NO_VICTIMS:
@@ -175,14 +175,14 @@ class _AdmissionCycle:
         else:
             for target in choice.targets:
                 if target.victim in self.preemptors:
-                    applicant.behind = self.preemptors[target.victim]
+                    applicant.blocking_workload_key = self.preemptors[target.victim]
                     return QueueObstacle.VICTIMS_TAKEN
             short_slots = _find_short_slots(queue, usage, choice.targets)
             if short_slots:
                 # Kueue also counts the victims of earlier heads as gone.
                 short_slots = _find_short_slots(queue, usage, (*self.targets, *choice.targets))
             if short_slots:
-                applicant.behind = self._first_claimant_of(short_slots)
+                applicant.blocking_workload_key = self._first_claimant_of(short_slots)
                 return QueueObstacle.QUOTA_TAKEN
             self.targets += choice.targets
             self.preemptors |= {target.victim: applicant.key for target in choice.targets}
@@ -218,7 +218,7 @@ class _AdmissionCycle:
             queue.dequeue(applicant)
             applicant.eviction = None
             applicant.queued_at = applicant.created
-            applicant.checks = queue.checks_for(result.pod_sets)
+            applicant.admission_checks = queue.checks_for(result.pod_sets)
             queue.reserve_quota(applicant, result.pod_sets, self.now)
             self.tree.needs_reconcile |= queue.is_in_nested_cohort
             return True
@@ -227,7 +227,9 @@ class _AdmissionCycle:
             queue.preemptor = None if queue.is_strict_fifo else applicant
             new_targets = [target for target in choice.targets if target.victim.eviction is None]
             for victim, victim_queue, reason in new_targets:
-                victim.eviction = WorkloadEviction("Preempted", by=applicant.key, preemption=reason)
+                victim.eviction = WorkloadEviction(
+                    "Preempted", preemptor_key=applicant.key, preemption=reason
+                )
                 applicant.victims[victim.key] = victim.workload
                 victim_queue.mark_changed()
             return bool(new_targets)

@@ -83,7 +83,9 @@ def nominate(applicant: Applicant, queue: ClusterQueueState, starts: FlavorStart
     if not applicant.namespace_matches:
         return FlavorChoice(AdmissionTry(QueueObstacle.NAMESPACE))
     if invalid := _find_invalid_resources(applicant):
-        return FlavorChoice(AdmissionTry(QueueObstacle.INVALID_RESOURCES, invalid=invalid))
+        return FlavorChoice(
+            AdmissionTry(QueueObstacle.INVALID_RESOURCES, invalid_resources=invalid)
+        )
     search = _FlavorSearch(applicant, queue, starts)
     with_all_pods = search.assign([wanted.count for wanted in applicant.wanted_pod_sets])
     pod_sets = applicant.workload.spec.pod_sets
@@ -118,7 +120,7 @@ def _find_invalid_resources(applicant: Applicant) -> tuple[InvalidResources, ...
     problems = [
         replace(problem, pod_set=index)
         for index, demand in enumerate(applicant.demands)
-        for problem in demand.invalid
+        for problem in demand.invalid_resources
     ]
     # Kueue checks LimitRanges only if no request is above its own limit.
     above_limits = [problem for problem in problems if problem.bound == "limits"]
@@ -138,7 +140,7 @@ class _FlavorSearch:
         self.applicant = applicant
         self.queue = queue
         self.starts = starts
-        self.settings = queue.tree.settings
+        self.settings = queue.cohort_tree.settings
         self.fungibility = queue.spec.flavor_fungibility
         policy = queue.spec.preemption
         self.preempts_while_borrowing = policy.borrow_within_cohort.policy != NEVER or (
@@ -159,9 +161,9 @@ class _FlavorSearch:
         level = max((level for _, (_, level) in grades), default=0)
         obstacle = None
         targets: tuple[PreemptionTarget, ...] = ()
-        if not pod_sets or (pod_sets[-1].misfits and not pod_sets[-1].flavors):
+        if not pod_sets or (pod_sets[-1].flavor_rejections and not pod_sets[-1].flavors):
             obstacle = QueueObstacle.NO_FLAVOR
-        elif any(pod_set.misfits for pod_set in pod_sets):
+        elif any(pod_set.flavor_rejections for pod_set in pod_sets):
             # A pod set that has both flavors and misfits needs preemption.
             short_slots = frozenset(slot for slot, (fit, _) in grades if fit < QuotaFit.FITS)
             # Kueue leaves the number of pods out of what the victims must make room for.
@@ -187,7 +189,7 @@ class _FlavorSearch:
         """
         name = self.applicant.wanted_pod_sets[index].name
         groups = self.queue.groups
-        requests = self.applicant.demands[index].times(count)
+        requests = self.applicant.demands[index].total_requests(count)
         if PODS in groups:  # the queue also limits the number of pods
             requests[PODS] = count
         ignores_undeclared = self.settings.resources.quota_check_strategy == "IgnoreUndeclared"
@@ -234,7 +236,7 @@ class _FlavorSearch:
         next_start = 0
         for position in range(self.starts.get((index, resource), 0), len(group.flavors)):
             flavor = group.flavors[position].name
-            flavor_spec = self.queue.tree.flavors.get(flavor)
+            flavor_spec = self.queue.cohort_tree.flavors.get(flavor)
             if flavor_spec and (mismatch := _find_node_mismatch(flavor, flavor_spec, pod_spec)):
                 misfits.append(mismatch)
                 continue
@@ -273,7 +275,7 @@ class _FlavorSearch:
             slot = slot_of(flavor, resource)
             earlier = earlier_usage.get(slot, 0)
             needed = earlier + request
-            maximum = queue.maxima.get(slot, 0)
+            maximum = queue.max_quota_by_slot.get(slot, 0)
             if needed > maximum:
                 misfits.append(AboveMaximum(flavor, resource, request, earlier, maximum))
                 is_possible = False
@@ -350,7 +352,7 @@ def _find_node_mismatch(name: str, flavor: ResourceFlavorSpec, pod: PodSpec) -> 
     labels = flavor.node_labels
     if any(key in labels and labels[key] != value for key, value in pod.node_selector.items()):
         return FlavorLabels(name)
-    required = pod.required_nodes
+    required = pod.required_node_affinity
     if not required or not required.node_selector_terms:
         return None
     for term in required.node_selector_terms:

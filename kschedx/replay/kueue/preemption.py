@@ -5,7 +5,7 @@ one until the preemptor fits, and then put back those that are not needed after 
 
 A "slot" is a pair of a flavor and a resource, and the "short" slots are those in which the
 preemptor lacks quota. A "node" is a cohort or a ClusterQueue in the tree of cohorts, not a machine.
-Its `path` leads from itself up to the root. Its `total` is its nominal quota plus what its children
+Its `path_to_root` leads from itself up to the root. Its `total` is its nominal quota plus what its children
 lend to it, and it `borrows` if it uses more than that.
 
 Upstream: kueue pkg/scheduler/preemption (v0.19.2).
@@ -74,7 +74,7 @@ def find_targets(
     queue's policies allow no evictions that free enough.
     """
     policy = queue.spec.preemption
-    tree = queue.tree
+    tree = queue.cohort_tree
     if policy.within_cluster_queue == policy.reclaim_within_cohort == NEVER:
         return ()
     # The preemptor's age matters under one policy only. Otherwise more Workloads share a result.
@@ -203,13 +203,13 @@ class _VictimSearch:
     def find_common_cohort(self, other_queue: QuotaNode) -> tuple[int, tuple[QuotaNode, ...]]:
         """Find the lowest cohort above both the preemptor's queue and `other_queue`.
 
-        Return the cohort's index in the preemptor's `path`, and the branch of `other_queue`: the
+        Return the cohort's index in the preemptor's `path_to_root`, and the branch of `other_queue`: the
         nodes from that queue up to the cohort, without the cohort.
         """
         cache = self.queue.branches
         if other_queue not in cache:
-            own_path = self.queue.path
-            other_path = other_queue.path
+            own_path = self.queue.path_to_root
+            other_path = other_queue.path_to_root
             index = next(index for index, node in enumerate(other_path) if node in own_path)
             common_cohort = other_path[index]
             cache[other_queue] = own_path.index(common_cohort), other_path[:index]
@@ -226,7 +226,9 @@ class _ClassicalSearch(_VictimSearch):
 
     def run(self) -> tuple[PreemptionTarget, ...]:
         """Return the victims; none if the allowed evictions do not free enough."""
-        self.borrowers = _list_borrowers(self.queue.tree, self.short_slots, self.priority_limit)
+        self.borrowers = _list_borrowers(
+            self.queue.cohort_tree, self.short_slots, self.priority_limit
+        )
         self.lowest_fit_index = self._find_lowest_fit_index()
         for may_borrow in self._borrowing_modes_to_try():
             if not self.could_fit_queue_limit(may_borrow=may_borrow):
@@ -239,19 +241,19 @@ class _ClassicalSearch(_VictimSearch):
         return ()
 
     def _find_lowest_fit_index(self) -> int:
-        """Return the index of the lowest node in the queue's `path` whose quota covers the request.
+        """Return the index of the lowest node in the queue's `path_to_root` whose quota covers the request.
 
         Return the length of the path if there is no such node.
         """
         remaining = self.needed
-        for index, node in enumerate(self.queue.path):
+        for index, node in enumerate(self.queue.path_to_root):
             if node.fits_without_borrowing(remaining):
                 return index
             # The parent need not provide what the node has kept for itself with a lendingLimit.
             remaining = {
                 slot: max(0, amount - node.unused_kept(slot)) for slot, amount in remaining.items()
             }
-        return len(self.queue.path)
+        return len(self.queue.path_to_root)
 
     def _borrowing_modes_to_try(self) -> tuple[bool, ...]:
         """Return for each of Kueue's attempts whether the preemptor may end up borrowing.
@@ -296,7 +298,7 @@ class _ClassicalSearch(_VictimSearch):
         A preemptor that `may_borrow` gets only the Workloads that `borrowWithinCohort` allows.
         This is lazy, because a branch may stop borrowing once some of its Workloads are taken.
         """
-        if entitled and self.lowest_fit_index >= len(self.queue.path) - 1:
+        if entitled and self.lowest_fit_index >= len(self.queue.path_to_root) - 1:
             return  # no node below the root covers the request
         if not entitled and self.lowest_fit_index == 0:
             return  # the queue itself covers the request, so it is entitled against everyone
@@ -329,7 +331,7 @@ class _FairSharingSearch(_VictimSearch):
     def run(self) -> tuple[PreemptionTarget, ...]:
         """Return the victims; none if the allowed evictions do not free enough."""
         queue = self.queue
-        tree = queue.tree
+        tree = queue.cohort_tree
         settings = tree.settings.fair_sharing
         strategies = (settings and settings.preemption_strategies) or _DEFAULT_STRATEGIES
         cache_key = "offers", self.short_slots, self.priority_limit
@@ -352,7 +354,7 @@ class _FairSharingSearch(_VictimSearch):
         """Return the candidates of each borrowing queue, and the ranked members of each cohort."""
         candidates: dict[ClusterQueueState, list[Applicant]] = {}
         for holder, queue in _list_borrowers(
-            self.queue.tree, self.short_slots, self.priority_limit
+            self.queue.cohort_tree, self.short_slots, self.priority_limit
         ):
             candidates.setdefault(queue, []).append(holder)
         ranks = {}
@@ -368,7 +370,7 @@ class _FairSharingSearch(_VictimSearch):
         `remaining` has the candidates of each queue, and is used up. The queue is chosen anew
         after each victim, because the shares have changed.
         """
-        for queue in self._queues_by_share(self.queue.tree.root, remaining):
+        for queue in self._queues_by_share(self.queue.cohort_tree.root, remaining):
             if queue is self.queue:
                 reason = _IN_CLUSTER_QUEUE
             elif self.is_within_nominal:
@@ -392,7 +394,7 @@ class _FairSharingSearch(_VictimSearch):
         """
         for victim, queue, _ in self.taken:
             remaining[queue] = [holder for holder in remaining[queue] if holder is not victim]
-        for queue in self._queues_by_share(self.queue.tree.root, remaining):
+        for queue in self._queues_by_share(self.queue.cohort_tree.root, remaining):
             victim = remaining[queue][0]
             remaining[queue] = ()
             is_fair = self._is_fair(victim, queue, _INITIAL_SHARE_STRATEGY)
@@ -412,7 +414,7 @@ class _FairSharingSearch(_VictimSearch):
         side, and that on the victim's side, either before or after the eviction.
         """
         common_index, victim_branch = self.find_common_cohort(queue)
-        preemptor_share = self.queue.path[common_index - 1].share()
+        preemptor_share = self.queue.path_to_root[common_index - 1].share()
         victim_side = victim_branch[-1]
         if strategy != _FINAL_SHARE_STRATEGY:
             return preemptor_share < victim_side.share()
@@ -430,7 +432,7 @@ class _FairSharingSearch(_VictimSearch):
         shorten `remaining` for every yielded queue. An eviction changes the shares of its own
         branch only, so the other children keep their rank.
         """
-        preemptor_path = self.queue.path
+        preemptor_path = self.queue.path_to_root
         preemptor_side = next((step for step in preemptor_path if step.parent is node), None)
         ranked = self._rank_children(node, remaining)
         branches: dict[QuotaNode, Iterator[ClusterQueueState]] = {}
@@ -465,7 +467,7 @@ class _FairSharingSearch(_VictimSearch):
         if node.children:
             queues = (self.queue, *(target.queue for target in self.taken))
             changed_children = {
-                step for queue in queues for step in queue.path if step.parent is node
+                step for queue in queues for step in queue.path_to_root if step.parent is node
             }
         ranked = [rank for rank in self.ranks.get(node, ()) if rank[-1] not in changed_children]
         for child in changed_children:

@@ -62,7 +62,7 @@ class Applicant:
         self.parked = False
         self.twin = ""
         """The key of the twin that did not fit, if the Workload is parked for that reason."""
-        self.behind = ""
+        self.blocking_workload_key = ""
         """The key of the head of another queue that has taken the quota or the victims first."""
         self.starts: FlavorStarts = {}
         self.tried_at = 0, 0
@@ -77,7 +77,7 @@ class Applicant:
         self.usage: dict[Slot, int] = {}
         """The sum of `held_pod_sets`, by flavor and resource."""
         self.reserved_at = 0.0
-        self.checks: tuple[str, ...] = ()
+        self.admission_checks: tuple[str, ...] = ()
         """The admission checks that apply to the Workload; empty if it waits for none."""
         self.eviction: WorkloadEviction | None = None
         """Why the Workload is evicted. This stays set until it gets quota again."""
@@ -99,13 +99,13 @@ class Applicant:
 class ClusterQueueState(QuotaNode):
     """A ClusterQueue with the Workloads that wait in it and those that hold its quota."""
 
-    tree: CohortTree
+    cohort_tree: CohortTree
 
     def __init__(self, item: ClusterQueue, inactive: tuple[Inactivity, ...]) -> None:
         super().__init__(item.name, item.spec)
         self.item = item
         self.spec = item.spec
-        self.inactive = inactive
+        self.inactive_reasons = inactive
         """The reasons why the queue admits nothing; empty if it is active."""
         self.is_strict_fifo = item.spec.queueing_strategy == "StrictFIFO"
         # Reversed, so that the first group wins if several groups cover a resource.
@@ -201,7 +201,7 @@ class ClusterQueueState(QuotaNode):
     def mark_changed(self) -> None:
         """Record that the queue's holders have changed, which outdates earlier searches."""
         self.generation += 1
-        self.tree.clear_cache()
+        self.cohort_tree.clear_cache()
 
     def checks_for(self, pod_sets: Iterable[PodSetQuota]) -> tuple[str, ...]:
         """Return the sorted names of the admission checks that apply to the pod sets' flavors."""

@@ -54,7 +54,7 @@ class QuotaNode:
         """The usage. For a cohort, that is what its children use beyond what they have kept."""
         self._share: Share | None = None
         self.branches: dict[QuotaNode, tuple[int, tuple[QuotaNode, ...]]] = {}
-        """A cache for preemption.py of where the `path` of another node joins this node's."""
+        """A cache for preemption.py of where the `path_to_root` of another node joins this node's."""
 
     def _read_quotas(self, spec: CohortSpec | ClusterQueueSpec) -> None:
         """Fill `nominal`, `borrowing_limit` and `lending_limit`."""
@@ -88,13 +88,13 @@ class QuotaNode:
                 self.kept[slot] = total - lendable
 
     @cached_property
-    def path(self) -> tuple[QuotaNode, ...]:
+    def path_to_root(self) -> tuple[QuotaNode, ...]:
         """This node and the cohorts above it, with the root last."""
-        return (self, *self.parent.path) if self.parent else (self,)
+        return (self, *self.parent.path_to_root) if self.parent else (self,)
 
     def add_usage(self, usage: Usage, sign: int = 1) -> None:
         """Add usage to this node and the cohorts above it, or remove it if `sign` is -1."""
-        for node in self.path:
+        for node in self.path_to_root:
             node._share = None
             used = node.used
             for slot, amount in usage.items():
@@ -135,12 +135,13 @@ class QuotaNode:
         return all(not amount or amount <= self.free(slot) for slot, amount in usage.items())
 
     @cached_property
-    def maxima(self) -> dict[Slot, int]:
+    def max_quota_by_slot(self) -> dict[Slot, int]:
         """What the node can take of each flavor and resource if the whole tree is idle."""
         if self.parent is None:
             return self.total
         maxima = {
-            slot: maximum + self.kept.get(slot, 0) for slot, maximum in self.parent.maxima.items()
+            slot: maximum + self.kept.get(slot, 0)
+            for slot, maximum in self.parent.max_quota_by_slot.items()
         }
         for slot, limit in self.borrowing_limit.items():
             maxima[slot] = min(maxima[slot], self.total[slot] + limit)
@@ -160,23 +161,23 @@ class QuotaNode:
         )
 
     def borrowing_level(self, slot: Slot, amount: int) -> tuple[int, bool]:
-        """Find the lowest node on the `path` that can take `amount` more without borrowing.
+        """Find the lowest node on the `path_to_root` that can take `amount` more without borrowing.
 
         Return that node's height, which is 0 if a queue need not borrow, and whether the node is
         below the root. If there is no such node, the result is that for the root.
         Upstream: FindHeightOfLowestSubtreeThatFits.
         """
-        for node in self.path:
+        for node in self.path_to_root:
             if node.used[slot] + amount <= node.total.get(slot, 0):
                 return node.height, node.parent is not None
             amount -= node.unused_kept(slot)
-        return self.path[-1].height, False
+        return self.path_to_root[-1].height, False
 
     @cached_property
     def _lendable(self) -> dict[str, int]:
         """The most that this cohort can give its children of each resource, over all flavors."""
         lendable: dict[str, int] = defaultdict(int)
-        for (_, resource), maximum in self.maxima.items():
+        for (_, resource), maximum in self.max_quota_by_slot.items():
             lendable[resource] += maximum
         return lendable
 
@@ -203,8 +204,8 @@ class QuotaNode:
 def children_leading_to(queues: Iterable[QuotaNode]) -> dict[QuotaNode, list[QuotaNode]]:
     """Return the part of the tree that leads to these queues, as the children of each cohort."""
     members: dict[QuotaNode, list[QuotaNode]] = {}
-    nodes_below_root = dict.fromkeys(node for queue in queues for node in queue.path[:-1])
+    nodes_below_root = dict.fromkeys(node for queue in queues for node in queue.path_to_root[:-1])
     for node in nodes_below_root:
-        parent = node.path[1]
+        parent = node.path_to_root[1]
         members.setdefault(parent, []).append(node)
     return members

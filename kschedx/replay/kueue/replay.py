@@ -112,7 +112,9 @@ def _run_round(state: KueueState, gaps: GapFinder) -> AdmissionRound:
     queues = {
         name: _queue_standing(queue, lent[queue], gaps) for name, queue in state.queues.items()
     }
-    places = {key: place for queue in queues.values() for place, key in enumerate(queue.waiting, 1)}
+    places = {
+        key: place for queue in queues.values() for place, key in enumerate(queue.waiting_keys, 1)
+    }
     workloads = {
         key: _workload_verdict(applicant, state, gaps, places.get(key), had_quota=key in had_quota)
         for key, applicant in state.applicants.items()
@@ -127,11 +129,11 @@ def _queue_standing(queue: ClusterQueueState, lent: Usage, gaps: GapFinder) -> Q
     # A Workload that has evicted others moves to the front. The rest keep their order.
     line = sorted(queue.line, key=lambda applicant: applicant is not queue.preemptor)
     return QueueStanding(
-        cohorts=tuple(cohort.name for cohort in queue.path[1:]),
+        cohorts=tuple(cohort.name for cohort in queue.path_to_root[1:]),
         quotas=tuple(_quota_accounts(queue, lent)),
-        weighted_share=None if queue.tree.settings.fair_sharing is None else weighted_share,
-        waiting=tuple(applicant.key for applicant in line),
-        inactive=queue.inactive,
+        weighted_share=None if queue.cohort_tree.settings.fair_sharing is None else weighted_share,
+        waiting_keys=tuple(applicant.key for applicant in line),
+        inactive_reasons=queue.inactive_reasons,
         not_checked=gaps.by_queue[queue.name],
     )
 
@@ -143,7 +145,9 @@ def _workload_verdict(
     obstacle = None
     behind = ""
     victims = applicant.victims
-    admission_state = AdmissionState.RESERVED if applicant.checks else AdmissionState.ADMITTED
+    admission_state = (
+        AdmissionState.RESERVED if applicant.admission_checks else AdmissionState.ADMITTED
+    )
     local_queue = state.local_queue(applicant.workload)
     admission = applicant.workload.status.admission
     # The name to report if the snapshot does not have the Workload's ClusterQueue.
@@ -166,11 +170,11 @@ def _workload_verdict(
         else applicant.held_pod_sets,
         obstacle=obstacle,
         last_try=applicant.last_try,
-        place=place,
-        behind=behind,
+        queue_position=place,
+        blocking_workload_key=behind,
         victims=tuple(victims.values()),
         eviction=applicant.eviction,
-        checks=applicant.checks,
+        admission_checks=applicant.admission_checks,
         not_checked=gaps.for_workload(applicant, had_quota=had_quota),
     )
 
@@ -186,7 +190,7 @@ def _find_obstacle(applicant: Applicant) -> tuple[QueueObstacle | None, str]:
     if not applicant.parked and head is not None and head is not applicant:
         return QueueObstacle.BEHIND_HEAD, head.key
     obstacle = applicant.last_try.obstacle if applicant.last_try else None
-    return obstacle, applicant.behind
+    return obstacle, applicant.blocking_workload_key
 
 
 def _quota_accounts(queue: ClusterQueueState, lent: Usage) -> Iterator[QuotaAccount]:
@@ -198,11 +202,11 @@ def _quota_accounts(queue: ClusterQueueState, lent: Usage) -> Iterator[QuotaAcco
             nominal=queue.nominal.get(slot, 0),
             used=queue.used[slot],
             free=max(0, queue.free(slot)),
-            maximum=queue.maxima.get(slot, 0),
+            maximum=queue.max_quota_by_slot.get(slot, 0),
             lent=lent.get(slot, 0),
             borrowing_limit=queue.borrowing_limit.get(slot),
             lending_limit=queue.lending_limit.get(slot),
-            holders={
+            usage_by_workload={
                 applicant.key: applicant.usage[slot]
                 for applicant in queue.holders
                 if applicant.usage.get(slot)
@@ -263,7 +267,7 @@ class GapFinder:
         cluster_gaps = self._find_cluster_gaps(has_settings=has_settings)
         tree_gaps = self._find_unread_holders()
         self.by_queue = {
-            name: (*self._find_queue_gaps(queue), *tree_gaps[queue.tree], *cluster_gaps)
+            name: (*self._find_queue_gaps(queue), *tree_gaps[queue.cohort_tree], *cluster_gaps)
             for name, queue in state.queues.items()
         }
         """All that was not checked for each ClusterQueue, by the queue's name."""
@@ -273,8 +277,8 @@ class GapFinder:
         settings = self._state.settings
         gaps = [UncheckedPart(KueueGap.FEATURE_GATE, gate) for gate in settings.feature_gates]
         if not has_settings:
-            gaps.append(UncheckedPart(KueueGap.SETTINGS, decisive=False))
-        if not self._snapshot.read(KueueWorkload):
+            gaps.append(UncheckedPart(KueueGap.SETTINGS, makes_verdict_uncertain=False))
+        if not self._snapshot.was_read(KueueWorkload):
             gaps.append(UncheckedPart(KueueGap.UNREAD_KIND, "Workload"))
         pods_ready = settings.wait_for_pods_ready
         if pods_ready.enable and pods_ready.block_admission:
@@ -282,7 +286,11 @@ class GapFinder:
             blocker = next(
                 (applicant.key for applicant in applicants if _is_starting(applicant)), ""
             )
-            gaps.append(UncheckedPart(KueueGap.BLOCK_ADMISSION, blocker, decisive=bool(blocker)))
+            gaps.append(
+                UncheckedPart(
+                    KueueGap.BLOCK_ADMISSION, blocker, makes_verdict_uncertain=bool(blocker)
+                )
+            )
         return gaps
 
     def _find_unread_holders(self) -> dict[CohortTree, list[UncheckedPart]]:
@@ -299,10 +307,10 @@ class GapFinder:
         gaps: dict[CohortTree, list[UncheckedPart]] = {
             tree: [] for tree in self._state.trees.values()
         }
-        has_all_workloads = snapshot.complete and snapshot.read(KueueWorkload)
+        has_all_workloads = snapshot.complete and snapshot.was_read(KueueWorkload)
         for name, queue in self._state.queues.items():
             if not has_all_workloads and queue.item.status.reserving_workloads > holders_read[name]:
-                gaps[queue.tree].append(UncheckedPart(KueueGap.UNREAD_HOLDERS, name))
+                gaps[queue.cohort_tree].append(UncheckedPart(KueueGap.UNREAD_HOLDERS, name))
         return gaps
 
     def _find_queue_gaps(self, queue: ClusterQueueState) -> Iterator[UncheckedPart]:
@@ -312,24 +320,24 @@ class GapFinder:
         if queue.name in self._state.queues_in_cohort_cycle:
             yield UncheckedPart(KueueGap.COHORT_CIRCLE, spec.cohort_name)
         for name in dict.fromkeys(flavor for flavor, _ in queue.nominal):
-            if (flavor := queue.tree.flavors.get(name)) and flavor.topology_name:
+            if (flavor := queue.cohort_tree.flavors.get(name)) and flavor.topology_name:
                 yield UncheckedPart(KueueGap.TOPOLOGY, name)
         not_active = queue.item.status.condition("Active", "False")
         if (
             not_active
             and not_active.reason not in _MODELLED_INACTIVITY_REASONS
-            and not queue.inactive
+            and not queue.inactive_reasons
         ):
             yield UncheckedPart(KueueGap.REPORTED_INACTIVE, not_active.reason)
         if spec.admission_scope.admission_mode == "UsageBasedAdmissionFairSharing":
             yield UncheckedPart(KueueGap.ADMISSION_FAIR_SHARING, queue.name)
         if version := queue.item.metadata.annotations.get(ORIGINAL_VERSION_ANNOTATION):
-            yield UncheckedPart(KueueGap.OLD_VERSION, version, decisive=False)
+            yield UncheckedPart(KueueGap.OLD_VERSION, version, makes_verdict_uncertain=False)
         checks = spec.admission_checks_strategy.admission_checks
         for check in checks:
-            yield UncheckedPart(KueueGap.ADMISSION_CHECK, check.name, decisive=False)
+            yield UncheckedPart(KueueGap.ADMISSION_CHECK, check.name, makes_verdict_uncertain=False)
         lacks_flavor = any(
-            flavor_name not in queue.tree.flavors for flavor_name, _ in queue.nominal
+            flavor_name not in queue.cohort_tree.flavors for flavor_name, _ in queue.nominal
         )
         lacks_check = any(not snapshot.get(AdmissionCheck, check.name) for check in checks)
         for kind, is_needed in (
@@ -337,9 +345,9 @@ class GapFinder:
             (AdmissionCheck, lacks_check),
             (Cohort, bool(spec.cohort_name)),
         ):
-            if is_needed and not snapshot.read(kind):
+            if is_needed and not snapshot.was_read(kind):
                 # Most cohorts have no object, so a file without any is taken to lack nothing.
-                decisive = kind is not Cohort or kind.kind_name in snapshot.unread
+                decisive = kind is not Cohort or kind.kind_name in snapshot.unreadable_kinds
                 yield UncheckedPart(KueueGap.UNREAD_KIND, kind.kind_name, decisive)
 
     def for_workload(self, applicant: Applicant, *, had_quota: bool) -> tuple[UncheckedPart, ...]:
@@ -348,15 +356,17 @@ class GapFinder:
         If it `had_quota` before the round, only what may follow the reservation matters.
         """
         gaps = [
-            UncheckedPart(KueueGap.ADMISSION_CHECK, name, decisive=False)
-            for name in applicant.checks
+            UncheckedPart(KueueGap.ADMISSION_CHECK, name, makes_verdict_uncertain=False)
+            for name in applicant.admission_checks
         ]
         pods_ready = self._state.settings.wait_for_pods_ready
         if pods_ready.enable and (
             _is_starting(applicant) or applicant.barred_by is QueueObstacle.BACKOFF
         ):
             gaps.append(
-                UncheckedPart(KueueGap.PODS_READY_TIMEOUT, pods_ready.timeout, decisive=False)
+                UncheckedPart(
+                    KueueGap.PODS_READY_TIMEOUT, pods_ready.timeout, makes_verdict_uncertain=False
+                )
             )
         if not had_quota:
             gaps += self._find_waiting_workload_gaps(applicant)
@@ -382,15 +392,15 @@ class GapFinder:
         reads_labels = applicant.queue and needs_namespace_labels(applicant.queue)
         if reads_labels and not snapshot.get(Namespace, workload.namespace):
             yield UncheckedPart(KueueGap.UNREAD_KIND, "Namespace")
-        if not snapshot.read(LimitRange):
-            yield UncheckedPart(KueueGap.UNREAD_KIND, "LimitRange", decisive=False)
-        if not snapshot.read(RuntimeClass) and any(
+        if not snapshot.was_read(LimitRange):
+            yield UncheckedPart(KueueGap.UNREAD_KIND, "LimitRange", makes_verdict_uncertain=False)
+        if not snapshot.was_read(RuntimeClass) and any(
             demand.spec.runtime_class_name for demand in applicant.demands
         ):
-            yield UncheckedPart(KueueGap.UNREAD_KIND, "RuntimeClass", decisive=False)
+            yield UncheckedPart(KueueGap.UNREAD_KIND, "RuntimeClass", makes_verdict_uncertain=False)
 
 
 def _is_starting(applicant: Applicant) -> bool:
     """Return whether a Workload is admitted, and its pods are not known to be ready."""
     ready = applicant.workload.status.condition("PodsReady", "True")
-    return applicant.held_pod_sets is not None and not applicant.checks and not ready
+    return applicant.held_pod_sets is not None and not applicant.admission_checks and not ready

@@ -32,11 +32,11 @@ class PodDemand(Record):
     """The pod's spec with its resources defaulted, and without images and volumes."""
     requests: Mapping[str, int]
     """What one pod counts against quota: millicores for cpu, otherwise whole units."""
-    invalid: tuple[InvalidResources, ...]
+    invalid_resources: tuple[InvalidResources, ...]
     shape: str
     """A text that is equal for templates that Kueue takes as equivalent."""
 
-    def times(self, count: int) -> dict[str, int]:
+    def total_requests(self, count: int) -> dict[str, int]:
         """Return the requests of `count` such pods."""
         return {resource: amount * count for resource, amount in self.requests.items()}
 

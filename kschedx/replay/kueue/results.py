@@ -76,7 +76,7 @@ class AboveMaximum(Record):
     flavor: str
     resource: str
     request: int
-    earlier: int
+    earlier_pod_sets_request: int
     """What the Workload's earlier pod sets take of the same flavor and resource."""
     maximum: int
 
@@ -87,13 +87,13 @@ class QuotaInUse(Record):
     flavor: str
     resource: str
     request: int
-    earlier: int
+    earlier_pod_sets_request: int
     """What the Workload's earlier pod sets take of the same flavor and resource."""
     free: int
 
     @property
     def missing(self) -> int:
-        return self.earlier + self.request - self.free
+        return self.earlier_pod_sets_request + self.request - self.free
 
 
 class FlavorTaint(Record):
@@ -134,8 +134,8 @@ class PodSetQuota(Record):
     requests: Mapping[str, int]
     """The requests of all these pods together, by resource."""
     flavors: Mapping[str, str] = {}
-    """The flavor of each resource. If there are `misfits`, the pod set needs preemption for it."""
-    misfits: tuple[Misfit, ...] = ()
+    """The flavor of each resource. If there are `flavor_rejections`, the pod set needs preemption for it."""
+    flavor_rejections: tuple[Misfit, ...] = ()
     """Why flavors do not fit, in the order in which the ClusterQueue lists them.
 
     Kueue stops at the first resource group in which the pod set gets no flavor.
@@ -151,7 +151,7 @@ class AdmissionTry(Record):
     """The pod sets up to the first that gets no flavor."""
     victims: tuple[KueueWorkload, ...] = ()
     """The Workloads that would have to be evicted."""
-    invalid: tuple[InvalidResources, ...] = ()
+    invalid_resources: tuple[InvalidResources, ...] = ()
 
 
 class WorkloadEviction(Record):
@@ -159,9 +159,9 @@ class WorkloadEviction(Record):
 
     reason: str
     """The reason of the Workload's condition Evicted, such as Preempted or ClusterQueueStopped."""
-    recorded: bool = False
+    is_in_status: bool = False
     """True if the Workload's status already has this eviction, False if the replay predicts it."""
-    by: str = ""
+    preemptor_key: str = ""
     """The key of the preempting Workload; empty unless the replay predicts a preemption."""
     preemption: str = ""
     """For a predicted preemption, the reason of the condition Preempted, such as InClusterQueue."""
@@ -211,7 +211,7 @@ class UncheckedPart(Record):
     gap: KueueGap
     subject: str = ""
     """The name of what is affected. `KueueGap` says what that is for each gap."""
-    decisive: bool = True
+    makes_verdict_uncertain: bool = True
     """True if the gap makes the verdict on quota uncertain, False if it only deserves a note."""
 
 
@@ -233,15 +233,15 @@ class WorkloadVerdict(Record):
 
     Others may have taken quota since. `AdmissionReplay.try_now` gives an up-to-date try.
     """
-    place: int | None = None
+    queue_position: int | None = None
     """The position among the Workloads that wait in the ClusterQueue, starting at 1."""
-    behind: str = ""
+    blocking_workload_key: str = ""
     """The key of the Workload in the way, for BEHIND_HEAD, TWIN, VICTIMS_TAKEN and QUOTA_TAKEN."""
     victims: tuple[KueueWorkload, ...] = ()
     """The Workloads that this Workload evicts in this round, or whose eviction it waits for."""
     eviction: WorkloadEviction | None = None
     """Why this Workload is evicted, if it is. It still holds quota unless `state` is WAITING."""
-    checks: tuple[str, ...] = ()
+    admission_checks: tuple[str, ...] = ()
     """The admission checks that apply to the Workload, if `state` is RESERVED."""
     not_checked: tuple[UncheckedPart, ...] = ()
 
@@ -266,7 +266,7 @@ class QuotaAccount(Record):
     """
     borrowing_limit: int | None
     lending_limit: int | None
-    holders: Mapping[str, int]
+    usage_by_workload: Mapping[str, int]
     """The amount that each Workload holds, by key."""
 
     @property
@@ -291,9 +291,9 @@ class QueueStanding(Record):
     quotas: tuple[QuotaAccount, ...]
     weighted_share: int | None
     """The queue's share under fair sharing; None without fair sharing."""
-    waiting: tuple[str, ...]
+    waiting_keys: tuple[str, ...]
     """The keys of the Workloads that wait in the queue, in Kueue's order."""
-    inactive: tuple[Inactivity, ...]
+    inactive_reasons: tuple[Inactivity, ...]
     not_checked: tuple[UncheckedPart, ...]
 
 

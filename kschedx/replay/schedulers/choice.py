@@ -34,7 +34,7 @@ class SchedulerChoice(Record):
 
     It is used only if the user gives no scheduler configuration.
     """
-    other_names: tuple[KubeBasedName, ...] = ()
+    other_kube_schedulers: tuple[KubeBasedName, ...] = ()
     """The names of additional kube-schedulers that pods in the snapshot use as `schedulerName`.
 
     The configuration of those schedulers is not known.

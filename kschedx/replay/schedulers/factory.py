@@ -35,7 +35,7 @@ def _make_kube_scheduler(release: Release, choice: SchedulerChoice) -> Scheduler
     configuration = KubeConfiguration()
     if choice.configuration is not None:
         configuration = parse_configuration(choice.configuration, choice.configuration_file)
-    return KubeScheduler(release, configuration, choice.other_names)
+    return KubeScheduler(release, configuration, choice.other_kube_schedulers)
 
 
 def _make_volcano_scheduler(release: Release, choice: SchedulerChoice) -> Scheduler:

@@ -50,7 +50,7 @@ class Actors:
         """Return why a new pod may get no network on this Ready node; None if nothing is known."""
         return None
 
-    def doubt(self, owner: Owner) -> str:
+    def why_pods_may_differ(self, owner: Owner) -> str:
         """Return why a workload's real new pods may not match its template; "" if they should.
 
         For example, a webhook has added a node selector to one of its Pending pods.

@@ -60,7 +60,7 @@ class SimulatedAdmission:
         """
         self._server = plane.server
         self._refusals = plane.refusals
-        self._serial = initial.last_serial
+        self._serial = initial.last_uid_serial
         self._initial = initial
         self._store = store
         self._not_checked = not_checked
@@ -136,7 +136,7 @@ class SimulatedAdmission:
             PriorityClass
         )
         # Admission has settled the priority, unless the pod names a class that was not read.
-        if not class_name or is_class_known or self._snapshot.read(PriorityClass):
+        if not class_name or is_class_known or self._snapshot.was_read(PriorityClass):
             return stored
         for other_pod in self._snapshot.all(Pod).values():
             spec = other_pod.spec
@@ -152,7 +152,7 @@ class SimulatedAdmission:
         uid = self._next_uid()
         metadata = replace(claim.metadata, uid=uid, creation_timestamp=timestamp)
         status = PersistentVolumeClaimStatus(phase="Pending")
-        return self.rules.claim(replace(claim, metadata=metadata, status=status))
+        return self.rules.admit_claim(replace(claim, metadata=metadata, status=status))
 
     def refusal(self, pod: PodView, owner: Owner | None) -> CreationRefusal | None:
         """Return the first reason why the API server refuses a new pod; None if it is accepted.
@@ -171,7 +171,7 @@ class SimulatedAdmission:
             for refusal in self._refusals.for_pod(pod.pod, source, reporter, self.rules):
                 if refusal.is_certain:
                     return refusal
-                self._not_checked[str(reporter)] = refusal.doubt
+                self._not_checked[str(reporter)] = refusal.not_checked_reason
             # With several templates, one accepted pod says nothing about the other pods.
             if workload is not None and len(workload.templates) == 1:
                 self._accepted_revisions[revision_key] = workload
@@ -212,6 +212,10 @@ class SimulatedAdmission:
         pods = [live for live in stored if not (live.terminal and live.terminating)]
         # A quota no longer charges for the resources of a finished pod, nor for those of a deleted
         # pod whose grace period is over. A pod that never stops gets there sooner or later.
-        idle = {live.key for live in pods if live.terminal or (live.stuck and live.terminating)}
+        idle = {
+            live.key
+            for live in pods
+            if live.terminal or (live.cannot_start_or_stop and live.terminating)
+        }
         other_pods = [live.view for live in pods] + [pod] * beside
         return next(quota_refusals(pod, quotas.values(), other_pods, idle=idle), None)

@@ -160,11 +160,11 @@ def unknown_scale_up(
     because it fits an existing one. `model` is a result of `lazy_autoscaler_model` to reuse.
     """
     scheduler = world.scheduler
-    if world.autoscaling is None or scheduler.hold_verdict(pod, world.cluster) is not None:
+    if world.autoscaling is None or scheduler.pre_enqueue_rejection(pod, world.cluster) is not None:
         return None
     attempt = scheduler.place(pod, world.cluster)
     # The pod fits a node already, or it fails before the scheduler looks at any node.
-    if attempt.winners or attempt.prefilter is not None or attempt.error:
+    if attempt.best_nodes or attempt.prefilter_rejection is not None or attempt.error:
         return None
     # `lazy_autoscaler_model` marks rejected pods as unschedulable, so ask about the pod in the same
     # form.
@@ -174,30 +174,30 @@ def unknown_scale_up(
     if (autoscaler := model()) is None or autoscaler.plans_node_for(asked_pod):
         return None
     answer = scale_up(world, asked_pod, model)
-    return answer if answer is not None and answer.undecided else None
+    return answer if answer is not None and answer.is_undecided else None
 
 
 def scale_up(world: World, pod: Pod, model: _ModelFactory | None = None) -> ScaleUp | None:
     """Return the autoscaler's decision for a pod that fits no node; None without an autoscaler.
 
-    If the autoscaler itself is broken or has stopped, the answer's `trouble` says so. `model` is a
+    If the autoscaler itself is broken or has stopped, the answer's `new_node_problem` says so. `model` is a
     result of `lazy_autoscaler_model` to reuse.
     """
     autoscaler = (model or lazy_autoscaler_model(world))()
     if autoscaler is None:
         return None
-    answer = autoscaler.answer(pod)
+    answer = autoscaler.predict_scale_up(pod)
 
     # A failing autoscaler matters only if it may add a node (None is "unknown"), and if the answer
     # does not name a trouble already.
-    if answer.adds_node is False or answer.trouble:
+    if answer.adds_node is False or answer.new_node_problem:
         return answer
     failure = autoscaler_failure(world, answer.autoscaler, pod)
     if failure is None or not failure.is_certain:
         return answer
     # `state` continues a sentence about the autoscaler. Without it, the whole message is quoted.
     why = Why.BROKEN if failure.state else Why.QUOTED
-    return replace(answer, trouble=why.of(text=failure.state or failure.message))
+    return replace(answer, new_node_problem=why.of(text=failure.state or failure.message))
 
 
 def _least_favourable_first(
@@ -217,7 +217,7 @@ def _least_favourable_first(
         return any(may_run_on(pod, NodeView(added.node)) for pod in one_pod_per_owner)
 
     def benefit(plan: Sequence[AddedNode]) -> tuple[int, int]:
-        served_pods = sum(key in tested_pods for added in plan for key in added.pods)
+        served_pods = sum(key in tested_pods for added in plan for key in added.pod_keys)
         suitable_nodes = sum(map(suits_tested_pod, plan))
         return served_pods, -suitable_nodes
 
@@ -291,7 +291,7 @@ class AutoscalerLoop:
             self._world.event_queue.add(self._world.now, AUTOSCALER, self._retry_stranded)
         if (
             self._scan_planned
-            or not self._world.cache.waiting
+            or not self._world.cache.pending_pods
             or self._is_unchanged_since_last_sync()
         ):
             return
@@ -304,7 +304,7 @@ class AutoscalerLoop:
         """Return whether only budgets have changed since the previous call, and note the state."""
         world = self._world
         previous = self._last_synced
-        state = world.cache.waiting, world.pods_changed_at, len(self._starting_nodes)
+        state = world.cache.pending_pods, world.pods_changed_at, len(self._starting_nodes)
         self._last_synced = world.snapshot, state
         if previous is None:
             return False
@@ -324,15 +324,15 @@ class AutoscalerLoop:
         nominated node, or if the scheduler does not try it, as with a scheduling gate.
         """
         world = self._world
-        served = {key for ordered in self._starting_nodes.values() for key in ordered.pods}
-        waiting = world.cache.waiting
+        served = {key for ordered in self._starting_nodes.values() for key in ordered.pod_keys}
+        waiting = world.cache.pending_pods
         not_stranded = filterfalse(self._stranded.__contains__, waiting)
         pods: dict[str, LivePod] = {}
         for key in filterfalse(served.__contains__, not_stranded):
             view = waiting[key]
             if view.pod.status.nominated_node_name:
                 continue
-            if world.scheduler.hold_verdict(view, world.cluster) is None:
+            if world.scheduler.pre_enqueue_rejection(view, world.cluster) is None:
                 pods[key] = world.store.pods[key]
         return pods
 
@@ -354,14 +354,14 @@ class AutoscalerLoop:
             return
 
         # There is one plan for each random choice that the real autoscaler could make.
-        plans = world.shared(AUTOSCALER, partial(self._compute_plans, pods))
+        plans = world.cached_across_runs(AUTOSCALER, partial(self._compute_plans, pods))
         world.scale_up_varies |= any(added.is_contested for plan in plans for added in plan)
         plans = _least_favourable_first(world, plans, waiting)
         plan_index = world.choose(len(plans)) if len(plans) > 1 else 0
         self._order_nodes(plans[plan_index], waiting, {pod.key for pod in pods})
 
     def _compute_plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
-        return self._autoscaling.model_for(self._cluster_with_starting_nodes()).plans(pods)
+        return self._autoscaling.model_for(self._cluster_with_starting_nodes()).scale_up_plans(pods)
 
     def _order_nodes(
         self, plan: Sequence[AddedNode], waiting: Mapping[str, LivePod], asked_keys: Collection[str]
@@ -374,10 +374,10 @@ class AutoscalerLoop:
         joining_together: dict[Seconds, list[AddedNode]] = {}
         for ordered in plan:
             # Karpenter plans for every pending pod, also for those that have had their nodes.
-            served = [waiting[key] for key in ordered.pods if key in asked_keys]
+            served = [waiting[key] for key in ordered.pod_keys if key in asked_keys]
             if not served or self._never_joins(ordered, served):
                 continue
-            pods = [waiting[key] for key in ordered.pods if key in waiting]
+            pods = [waiting[key] for key in ordered.pod_keys if key in waiting]
             for live in pods:
                 self._nodes_by_pod_uid.setdefault(live.uid, []).append(ordered.node.name)
             self._starting_nodes[ordered.node.name] = ordered
@@ -419,7 +419,7 @@ class AutoscalerLoop:
 
         Most clusters have such a pod, and without this check every scan would plan for it in vain.
         """
-        return self._world.shared((AUTOSCALER, pod.key), partial(self._has_chance, pod))
+        return self._world.cached_across_runs((AUTOSCALER, pod.key), partial(self._has_chance, pod))
 
     def _has_chance(self, pod: Pod) -> bool:
         """Compute the result of `_may_add_for`, from cached answers where they still hold."""
@@ -483,7 +483,7 @@ class AutoscalerLoop:
         failures = [autoscaler_failure(world, autoscaler_name, live.pod) for live in pods]
         for live, failure in zip(pods, failures, strict=True):
             if failure and not failure.is_certain:
-                world.doubt(live, CannotStart.NEEDS_NODE.of(failure.message))
+                world.record_start_doubt(live, CannotStart.NEEDS_NODE.of(failure.message))
         return all(failure and failure.is_certain for failure in failures)
 
     def _strand(self, live: LivePod) -> None:
@@ -500,7 +500,7 @@ class AutoscalerLoop:
         world = self._world
         keys = self._unqueued
         self._unqueued = []
-        for key in filter(world.cache.waiting.__contains__, keys):
+        for key in filter(world.cache.pending_pods.__contains__, keys):
             world.enqueue(world.store.pods[key])
 
     def _cluster_with_starting_nodes(self) -> ClusterView:
@@ -509,12 +509,12 @@ class AutoscalerLoop:
         new_objects: list[Object] = []
         for ordered in self._starting_nodes.values():
             new_objects.append(ordered.node)
-            if model_node := world.cache.node(ordered.like.name):
+            if model_node := world.cache.node(ordered.model_node.name):
                 new_objects += initial_pods_of_node(ordered.node, model_node, world.cluster)
         placed_pods = [
             world.store.pods[key].pod.with_spec(node_name=ordered.node.name)
             for ordered in self._starting_nodes.values()
-            for key in ordered.pods
+            for key in ordered.pod_keys
             if key in world.store.pods and not world.store.pods[key].node
         ]
         cluster = current_cluster_view(world).with_objects([*new_objects, *placed_pods])
@@ -528,13 +528,13 @@ class AutoscalerLoop:
             del self._starting_nodes[added.node.name]
             world.scaled_up[added.node.name] = added.node
             # Every event is about a pod, so record this one for the first pod that still exists.
-            first_pod = next(filter(None, map(world.store.pods.get, added.pods)), None)
+            first_pod = next(filter(None, map(world.store.pods.get, added.pod_keys)), None)
             if first_pod is not None:
-                world.record("node-added", first_pod, added.node.name)
+                world.record_event("node-added", first_pod, added.node.name)
         if added_nodes[0].is_copy:
-            nodes.add_together(world, [(added.node, added.like) for added in added_nodes])
+            nodes.add_together(world, [(added.node, added.model_node) for added in added_nodes])
         else:
-            nodes.add(world, added_nodes[0].node, added_nodes[0].like)
+            nodes.add(world, added_nodes[0].node, added_nodes[0].model_node)
 
 
 def _may_avoid_zones(spec: PodSpec) -> bool:
@@ -560,7 +560,7 @@ def _exclude_zones(spec: PodSpec, zones: Collection[str]) -> PodSpec:
     if not zones or not _may_avoid_zones(spec):
         return spec
     not_in_zones = NodeSelectorRequirement(ZONE, NOT_IN, tuple(sorted(zones)))
-    required = spec.required_nodes or NodeSelector((NodeSelectorTerm(),))
+    required = spec.required_node_affinity or NodeSelector((NodeSelectorTerm(),))
     terms = tuple(
         replace(term, match_expressions=(*term.match_expressions, not_in_zones))
         for term in required.node_selector_terms

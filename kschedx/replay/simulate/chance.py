@@ -72,7 +72,7 @@ class SampledTiming(Timing, kw_only=True):
 def random_order(number: int) -> Choices:
     """Return the pseudo-random choices of the sample with this number; they are reproducible."""
     lags = _LAGS_ONCE_IN[number % len(_LAGS_ONCE_IN)]
-    return Choices(sample=seed_of(number), by_chance=True, lags_once_in=lags)
+    return Choices(random_state=seed_of(number), varies_preemption=True, lags_once_in=lags)
 
 
 def timing_for(choices: Choices, given: Timing) -> Timing:
@@ -80,7 +80,7 @@ def timing_for(choices: Choices, given: Timing) -> Timing:
 
     A timing that the user has set is never replaced.
     """
-    return _sample_timing(choices) if choices.by_chance and given == Timing() else given
+    return _sample_timing(choices) if choices.varies_preemption and given == Timing() else given
 
 
 def _sample_timing(choices: Choices) -> Timing:
@@ -100,7 +100,7 @@ def shuffle_equal_pods(world: World) -> None:
     equal start times therefore puts the pods in another order.
     """
     # From Kubernetes 1.38 on, the scheduler breaks such ties by UID.
-    if not world.choices.by_chance or world.server.since(38):
+    if not world.choices.varies_preemption or world.server.is_at_least(38):
         return
     for node in list(world.cluster.nodes.values()):
         tied_pods: dict[tuple[int, str], list[LivePod]] = defaultdict(list)
@@ -174,8 +174,10 @@ class VictimSearch:
         `before` is the cluster in which to look for possible victims.
         """
         outcome = Outcome.worst_of(self._outcomes)
-        # `has_range`: the victims differ between orders. `cascades`: victims preempt in turn.
-        may_have_missed_victims = outcome.has_range or (outcome.cascades and not self.is_settled)
+        # `has_varying_victims`: the victims differ between orders. `cascades`: victims preempt in turn.
+        may_have_missed_victims = outcome.has_varying_victims or (
+            outcome.cascades and not self.is_settled
+        )
         if self._has_several_preemptions and may_have_missed_victims:
             return _with_all_at_risk(outcome, list(self._preemptors.values()), before)
         return outcome

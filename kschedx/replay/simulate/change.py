@@ -42,10 +42,10 @@ class Change(Record):
     """The actions of one simulation, and the conditions under which they are taken."""
 
     actions: tuple[Action, ...]
-    subjects: frozenset[Owner] = frozenset()
+    target_workloads: frozenset[Owner] = frozenset()
     """The workloads that the actions change on purpose. Their lost pods do not count as harm."""
     watched: frozenset[Owner] = frozenset()
-    """Workloads besides the `subjects` for whose pods other orders of events are tried."""
+    """Workloads besides the `target_workloads` for whose pods other orders of events are tried."""
     conditions: Conditions = Conditions()
     setup: tuple[Action, ...] = ()
     """Actions that are taken first, before the scheduler has tried any pod that is Pending."""
@@ -147,7 +147,7 @@ class CreatePod(Action):
     pod: Pod
 
     def perform(self, simulation: Simulation) -> None:
-        simulation.world.create(self.pod, None)
+        simulation.world.create_pod(self.pod, None)
 
 
 class CreateClaims(Action):

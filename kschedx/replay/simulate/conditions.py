@@ -29,9 +29,9 @@ class Conditions(Record):
     """Whether the pods that are not Ready in the snapshot, or their replacements, become Ready."""
     never_ready: Callable[[World, LivePod], bool] | None = None
     """A function that returns True for the new pods that never become Ready."""
-    arrivals: Mapping[str, Pod] = MappingProxyType({})
+    extra_pods_by_trigger: Mapping[str, Pod] = MappingProxyType({})
     """Extra pods to create. For example, {"prod/db-0": pod} creates `pod` when db-0 stops."""
-    keeps_waiting: bool = False
+    outside_waits_never_end: bool = False
     """Whether a controller that waits for something outside the simulation waits forever.
 
     An example is a hook that must finish first. By default, such a wait ends at once.
@@ -51,7 +51,7 @@ class Conditions(Record):
 
     By default, other orders of pods with equal priority may be tried too.
     """
-    is_late: Callable[[PodView], bool] | None = None
+    is_queued_last: Callable[[PodView], bool] | None = None
     """A function that returns True for the Pending pods to queue last among equal priorities."""
     queued_later: Callable[[World], frozenset[str]] | None = None
     """A function that returns the keys of the Pending pods to leave out of the queue at the start.

@@ -46,7 +46,7 @@ class SharedViews:
         self._pods: dict[tuple[str, str, str], PodView] = {}
         self.with_pod = lru_cache(_MAX_CACHED_VIEWS)(NodeView.with_pod)
         """A cached function that returns a node's view with one more pod."""
-        self.without = lru_cache(_MAX_CACHED_VIEWS)(NodeView.without)
+        self.without = lru_cache(_MAX_CACHED_VIEWS)(NodeView.without_pods)
         """A cached function that returns a node's view without some of its pods."""
 
     def of(self, pod: Pod) -> PodView:
@@ -86,7 +86,7 @@ class ControlPlane:
         """Tells why the API server would refuse a new pod."""
         self.actors = Actors()
         """What is wrong with the real cluster's controllers, autoscalers and provisioners."""
-        self.decisions = scheduler.decisions()
+        self.decisions = scheduler.new_decision_cache()
         """Decides where pods are scheduled, and caches those decisions."""
         self.views = SharedViews(scheduler.accounting)
         self.equivalence_key = lru_cache(_MAX_CACHED_KEYS)(
@@ -105,7 +105,7 @@ class ControlPlane:
         """Return a copy of the control plane with its own, empty caches of decisions and views."""
         other = copy.copy(self)
         other.__dict__.pop("without_ties", None)  # this cached property uses the old caches
-        other.decisions = self.scheduler.decisions()
+        other.decisions = self.scheduler.new_decision_cache()
         other.views = SharedViews(self.scheduler.accounting)
         return other
 

@@ -59,53 +59,55 @@ class Effect(Record):
     """The PodDisruptionBudgets that the workload violates in some order of events."""
     not_checked: str = ""
     """Why it is not known whether lost pods come back; empty if it is known."""
-    unplaced: Hidden[int] = 0
+    unplaced_count: Hidden[int] = 0
     """How many fewer of its pods have a node in the end than before, in the worst order."""
-    is_subject: Hidden[bool] = False
+    is_change_target: Hidden[bool] = False
     """Whether the change is meant to change this workload, as a rollout does."""
-    is_routine: Hidden[bool] = False
+    is_expected_by_operator: Hidden[bool] = False
     """Whether its operator expects the loss, such as that of one disk of a storage cluster."""
     down_seconds: int = 0
     """The longest total time without a Ready pod, not counting an outage that never ends."""
     dip_seconds: Hidden[int] = 0
     """Like `down_seconds`, but the total time with fewer Ready pods than `expected`."""
-    failure: Hidden[str] = ""
+    failure_reason: Hidden[str] = ""
     """Why the loss of a pod fails the workload for good, as it can a Job; empty if it does not."""
 
     @property
-    def expected(self) -> int:
+    def expected_ready_count(self) -> int:
         """The number of Ready pods if nothing goes wrong, which a scale-down lowers."""
         return min(self.before, self.wanted)
 
     @property
     def ends_with_fewer_pods(self) -> bool:
         """Whether the workload ends with fewer Ready pods than expected in some order of events."""
-        return self.after.min < self.expected
+        return self.after.min < self.expected_ready_count
 
     @property
     def always_ends_with_fewer_pods(self) -> bool:
         """Whether the workload ends with fewer Ready pods than expected in every order."""
-        return self.after.max < self.expected
+        return self.after.max < self.expected_ready_count
 
     @property
-    def ends_down(self) -> bool:
+    def ends_with_no_ready_pod(self) -> bool:
         """Whether the workload had a Ready pod, and ends with none in some order of events."""
         return self.ends_with_fewer_pods and not self.after.min
 
     @property
-    def dips(self) -> bool:
+    def has_ready_pod_drop(self) -> bool:
         """Whether the workload has fewer Ready pods than expected at some time."""
-        return self.lowest.min < self.expected
+        return self.lowest.min < self.expected_ready_count
 
     @property
-    def goes_down(self) -> bool:
+    def has_outage(self) -> bool:
         """Whether the workload had a Ready pod, and has none at some time."""
-        return self.dips and not self.lowest.min
+        return self.has_ready_pod_drop and not self.lowest.min
 
     @property
     def is_bystander(self) -> bool:
         """Whether the workload loses pods to a change that is not about it."""
-        return bool(self.disruptions) and not (self.is_subject or self.is_routine)
+        return bool(self.disruptions) and not (
+            self.is_change_target or self.is_expected_by_operator
+        )
 
     @property
     def is_harmed(self) -> bool:
@@ -115,8 +117,8 @@ class Effect(Record):
     @property
     def is_serious(self) -> bool:
         """Whether the workload ends with fewer pods, has an outage, or violates its budget."""
-        suffers = self.ends_with_fewer_pods or self.goes_down or bool(self.broken_budgets)
-        return suffers and not self.is_routine
+        suffers = self.ends_with_fewer_pods or self.has_outage or bool(self.broken_budgets)
+        return suffers and not self.is_expected_by_operator
 
     def without_recovery(self, why: str) -> Effect:
         """Return this effect for the case that the workload's new pods may not become Ready.
@@ -161,15 +163,15 @@ def effects_worse_than(effects: Iterable[Effect], baseline: Iterable[Effect]) ->
 
     For example, `effects` are those of a change with a fix, and `baseline` those without the fix.
     """
-    baseline_by_owner = {effect.owner: effect for effect in baseline if effect.dips}
+    baseline_by_owner = {effect.owner: effect for effect in baseline if effect.has_ready_pod_drop}
 
     def is_worse(effect: Effect) -> bool:
         in_baseline = baseline_by_owner.get(effect.owner)
         if in_baseline is None:  # the workload keeps all its Ready pods in the baseline
-            return effect.dips
+            return effect.has_ready_pod_drop
         ends_lower = effect.ends_with_fewer_pods and effect.after.min < in_baseline.after.min
         # The baseline's permanent outage becomes a temporary one, which is still worth reporting.
-        comes_back = in_baseline.ends_down and not effect.ends_down
+        comes_back = in_baseline.ends_with_no_ready_pod and not effect.ends_with_no_ready_pod
         return ends_lower or comes_back or effect.lowest.min < in_baseline.lowest.min
 
     return [effect for effect in effects if effect.is_bystander and is_worse(effect)]
@@ -182,12 +184,12 @@ def worst_first(effects: Iterable[Effect]) -> tuple[Effect, ...]:
     """
 
     def key(effect: Effect) -> tuple[object, ...]:
-        expected = effect.expected or 1
+        expected = effect.expected_ready_count or 1
         # The sum of both ends of the range sorts like its middle.
         twice_remaining = (
             effect.after.min + effect.after.max if effect.ends_with_fewer_pods else 2 * expected
         )
-        lowest = effect.lowest.min if effect.dips else expected
+        lowest = effect.lowest.min if effect.has_ready_pod_drop else expected
         return not effect.is_serious, twice_remaining / expected, lowest / expected, effect.workload
 
     return tuple(sorted(effects, key=key))
@@ -227,8 +229,8 @@ def _combine_for_workload(effects: Sequence[Effect], order_count: int) -> Effect
         broken_budgets=tuple(sorted({key for effect in effects for key in effect.broken_budgets})),
         # `max` picks one reason that is not empty, if there is any.
         not_checked=max(effect.not_checked for effect in effects),
-        failure=max(effect.failure for effect in effects),
-        unplaced=max(effect.unplaced for effect in effects),
+        failure_reason=max(effect.failure_reason for effect in effects),
+        unplaced_count=max(effect.unplaced_count for effect in effects),
         down_seconds=max(effect.down_seconds for effect in effects),
         dip_seconds=max(effect.dip_seconds for effect in effects),
     )

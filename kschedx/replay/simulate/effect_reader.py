@@ -71,17 +71,17 @@ class EffectReader(Record, dict=True):
     world: World
     before: InitialState
     """The cluster without the change. It differs from `world.initial` if a fix has edited that."""
-    subjects: Collection[Owner] = ()
+    target_workloads: Collection[Owner] = ()
     unrelated_preemptions: UnrelatedPreemptions = UnrelatedPreemptions(frozenset())
     """The preemptions that happen even without the change, and so are left out of the effects."""
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
         """The effect on each workload that the change has touched, the worst first."""
-        owners = {*self.subjects, *filter(self._is_touched, self._events_by_owner)}
-        return worst_first(map(self.effect, sorted(owners)))
+        owners = {*self.target_workloads, *filter(self._is_touched, self._events_by_owner)}
+        return worst_first(map(self.effect_on, sorted(owners)))
 
-    def effect(self, owner: Owner) -> Effect:
+    def effect_on(self, owner: Owner) -> Effect:
         if owner not in self._effect_cache:
             self._effect_cache[owner] = self._compute_effect(owner)
         return self._effect_cache[owner]
@@ -104,7 +104,7 @@ class EffectReader(Record, dict=True):
         events: dict[Owner, list[SimulationEvent]] = {}
         for event in self.world.events:
             owner = workload_of_event(event)
-            if owner in self.subjects or not self.unrelated_preemptions.involves(event.pod):
+            if owner in self.target_workloads or not self.unrelated_preemptions.involves(event.pod):
                 events.setdefault(owner, []).append(event)
         return events
 
@@ -142,14 +142,14 @@ class EffectReader(Record, dict=True):
         """The workloads with a pod that is starting or stopping normally at the start."""
         before = self.before
         pods = (live for live in before.starting_or_stopping if not live.terminal)
-        failing = before.unready.failing.keys() - before.unready.just_started
+        failing = before.unready_pods.failing.keys() - before.unready_pods.just_started
         return {before.store.workload_of(live) for live in pods if live.key not in failing}
 
     def _repairs_pod(self, event: SimulationEvent) -> bool:
         """Return whether a pod gets Ready that has waited for an object which the change writes."""
-        if event.code != "ready" or not self.world.snapshot.rewritten:
+        if event.code != "ready" or not self.world.snapshot.written_configs:
             return False
-        supplied = self.world.initial.unready.supplied_in(self.world.snapshot)
+        supplied = self.world.initial.unready_pods.pods_unblocked_in(self.world.snapshot)
         return any(live.uid == event.pod.uid for live in supplied)
 
     def _places_pending_pod(self, event: SimulationEvent) -> bool:
@@ -179,7 +179,7 @@ class EffectReader(Record, dict=True):
         doubt = self._why_replacement_unknown(owner, stops) if stops else ""
         # If it is unknown whether the pods come back, at best all of them do.
         most_ready_after = max(ready_after, min(ready_before, wanted)) if doubt else ready_after
-        is_subject = owner in self.subjects
+        is_subject = owner in self.target_workloads
         disruptions = {event.disruption for event in stops}
         effect = Effect(
             workload=ObjectName(*owner)
@@ -194,14 +194,18 @@ class EffectReader(Record, dict=True):
             disruptions=tuple(disruption for disruption in Disruption if disruption in disruptions),
             broken_budgets=self._broken_budgets(stops) or self._broken_by_own_change(owner, lowest),
             not_checked=doubt,
-            unplaced=unplaced,
-            is_subject=is_subject,
+            unplaced_count=unplaced,
+            is_change_target=is_subject,
             down_seconds=_seconds_below(min(ready_before, 1), timeline),
             dip_seconds=_seconds_below(min(ready_before, wanted), timeline),
-            failure=why_workload_failed(world, owner) if stops else "",
+            failure_reason=why_workload_failed(world, owner) if stops else "",
         )
         obstacle = world.starts.doubts.get(owner)
-        return effect.without_recovery(obstacle.clause) if obstacle and effect.dips else effect
+        return (
+            effect.without_recovery(obstacle.clause)
+            if obstacle and effect.has_ready_pod_drop
+            else effect
+        )
 
     def _count_with_node_after(self, owner: Owner) -> int:
         """Return how many of the workload's active pods have a node in the end."""
@@ -227,7 +231,7 @@ class EffectReader(Record, dict=True):
         """Return the number of pods that the workload should have in the end."""
         if owner in self.world.store.workloads:
             return controller_of(self.world, owner).desired_pods()
-        if owner.kind == BARE_POD and owner in self.subjects:
+        if owner.kind == BARE_POD and owner in self.target_workloads:
             return len(active_pods_of(owner, self.world.store))
         is_deleted = owner in self.world.deleted_workloads
         return 0 if is_deleted else len(pods_before)
@@ -303,9 +307,11 @@ class EffectReader(Record, dict=True):
         """
         world = self.world
         workload = self.world.store.workloads.get(owner)
-        if owner not in self.subjects or workload is None:
+        if owner not in self.target_workloads or workload is None:
             return ()
-        if workload.members:  # an operator's workload, whose roles and budgets change as it goes
+        if (
+            workload.direct_pod_owners
+        ):  # an operator's workload, whose roles and budgets change as it goes
             return ()
         ready = [live for live in active_pods_of(owner, world.initial.store) if live.ready]
         wanted = controller_of(world, owner).desired_pods()
@@ -319,10 +325,10 @@ class EffectReader(Record, dict=True):
             if key not in world.initial.snapshot.all(PodDisruptionBudget):
                 continue
             spec = world.snapshot.all(PodDisruptionBudget)[key].spec
-            covered = sum(live.active and live.ready for live in world.initial.covered_pods(key))
+            covered = sum(live.active and live.ready for live in world.initial.pods_of_budget(key))
             of_other_workloads = max(covered - len(ready), 0)
             expected = of_other_workloads + min(wanted, len(ready))
-            if of_other_workloads + lowest < budget_health(spec, 0, expected).desired:
+            if of_other_workloads + lowest < budget_health(spec, 0, expected).desired_healthy:
                 broken.append(key)
         return tuple(sorted(broken))
 
@@ -387,7 +393,7 @@ def ready_counts(
                 gone_with_node += 1
         else:
             continue
-        counts.append((event.at, len(ready) + gone_with_node))
+        counts.append((event.at_seconds, len(ready) + gone_with_node))
     return counts, len(ready)
 
 
@@ -422,7 +428,7 @@ def workload_display_name(owner: Owner, pods: Sequence[LivePod], state: InitialS
 
 def why_workload_failed(world: World, owner: Owner) -> str:
     """Return why a workload has failed for good, as a Job can; empty if it has not."""
-    return controller_of(world, owner).failure if owner in world.store.workloads else ""
+    return controller_of(world, owner).failure_reason if owner in world.store.workloads else ""
 
 
 def why_no_controller(owner: Owner) -> str:

@@ -118,8 +118,8 @@ class EndState(Record, dict=True):
             return
         yield from controller.update_assumptions()
         doubt = self.world.starts.doubts.get(controller.owner)
-        if doubt and doubt.requirement and restored_revision(controller.item):
-            yield Assumed.STILL_EXISTS.of(doubt.requirement)
+        if doubt and doubt.missing_object and restored_revision(controller.item):
+            yield Assumed.STILL_EXISTS.of(doubt.missing_object)
 
     @cached_property
     def _reader(self) -> EffectReader:
@@ -130,7 +130,7 @@ class EndState(Record, dict=True):
             # An outcome that reads only its own events, as in a drain, does not repeat all effects.
             return self.whole_change.effects if self.events is None else ()
         owners = {self.owner, *evictions_by_workload(self._victims, self.before)}
-        return worst_first(map(self._reader.effect, sorted(owners)))
+        return worst_first(map(self._reader.effect_on, sorted(owners)))
 
     # The workload
 
@@ -197,7 +197,7 @@ class EndState(Record, dict=True):
 
     def _ready_counts(self) -> tuple[int, int, int]:
         """Return the number of Ready pods before, at its lowest, and in the end."""
-        effect = self._reader.effect(self.owner)
+        effect = self._reader.effect_on(self.owner)
         return effect.before, effect.lowest.min, effect.after.min
 
     def _find_stop(self) -> Stop | None:
@@ -213,7 +213,9 @@ class EndState(Record, dict=True):
         if refusal and (
             isinstance(refusal, QuotaRefusal) or len(self._updated_pods) < self._wanted
         ):
-            return Stop(StopCode.REFUSED, reason=refusal.message, noun=refusal.refused_noun)
+            return Stop(
+                StopCode.REFUSED, reason=refusal.message, blocked_object_noun=refusal.refused_noun
+            )
         unready = [live for live in pods if not live.ready]
         for live in unready:
             if obstacle := self._why_not_started(live):
@@ -313,8 +315,8 @@ class EndState(Record, dict=True):
     def _evictions(self) -> Iterator[tuple[Owner, Evictions]]:
         """Yield each workload and its preempted pods, with the number that get a node again."""
         for owner, lost in evictions_by_workload(self._victims, self.before).items():
-            effect = self._reader.effect(owner)
-            not_returning = len(lost.pods) if owner.kind == BARE_POD else effect.unplaced
+            effect = self._reader.effect_on(owner)
+            not_returning = len(lost.pods) if owner.kind == BARE_POD else effect.unplaced_count
             if not lost.nodes:  # they were Pending before, so the effect counts no loss
                 not_returning = max(0, lost.of - _count_with_node(owner, self.world.store))
             returning = None if effect.not_checked else max(0, len(lost.pods) - not_returning)
@@ -324,7 +326,7 @@ class EndState(Record, dict=True):
     def _preempted_pods(self, evictions: Mapping[Owner, Evictions]) -> Iterator[PreemptedPod]:
         for owner, lost in evictions.items():
             fixed = None
-            if self._reader.effect(owner).failure:
+            if self._reader.effect_on(owner).failure_reason:
                 fixed = Aftermath.FAILS_JOB
             elif owner == self.owner:
                 fixed = Aftermath.REPLACED

@@ -56,7 +56,7 @@ class Disruption(enum.StrEnum):
 class SimulationEvent(Record):
     """A recorded event about one pod in a simulation."""
 
-    at: Seconds
+    at_seconds: Seconds
     code: str
     """The type of the event.
 

@@ -64,7 +64,7 @@ def is_in_phase_pending(world: World, live: LivePod) -> bool:
     """
     if live.pod.status.phase == "Pending":
         return True
-    return not world.initial.has_pod(live) and world.initial.unready.stays_pending(
+    return not world.initial.has_pod(live) and world.initial.unready_pods.stays_pending(
         live, world.store
     )
 

@@ -84,7 +84,7 @@ class WantedOutcome(enum.Enum):
         if self is WantedOutcome.WITHOUT_VICTIMS:
             return outcome.reaches_goal and not outcome.victims
         if self is WantedOutcome.MAY_REACH_GOAL:
-            return outcome.best.reaches_goal or bool(outcome.best.not_checked)
+            return outcome.best_case.reaches_goal or bool(outcome.best_case.not_checked)
         return self is WantedOutcome.ANY or outcome.reaches_goal
 
 
@@ -109,12 +109,12 @@ class Experiment(Record, dict=True):
     """The version of the workload to apply; None if its controller is not simulated."""
     sequential_nodes: Sequence[str] = ()
     """New nodes that join one at a time, each once the previous one has taken its pods."""
-    late_nodes: Sequence[str] = ()
+    late_joining_nodes: Sequence[str] = ()
     """New nodes that may join only after the other edits have had their effect.
 
     Both cases are simulated: they exist from the start, or they join later, one by one.
     """
-    group: frozenset[str] = frozenset()
+    pending_pod_keys: frozenset[str] = frozenset()
     """The keys of the Pending pods that the outcome is about; empty for those of `owner`."""
     deleted_later: Sequence[str] = ()
     """Waiting pods that are deleted once `item` is applied. Until then, they may preempt."""
@@ -131,15 +131,15 @@ class Experiment(Record, dict=True):
         before = control_plane.initial_state(snapshot)
         item = rollable_owner(pod, snapshot)
         # `snapshot.unknown` lists the fields that the input does not show, as in pasted output.
-        if item is not None and not (why_not_simulated(item) or snapshot.unknown):
+        if item is not None and not (why_not_simulated(item) or snapshot.unknown_fields):
             return cls(control_plane, before, snapshot, Owner.of(item), item)
         # No controller is simulated, so the outcome is about the pods that exist.
         live = before.store.pods.get(pod.key)
         owner = live.owner if live else owner_of(pod.metadata)
         owner = owner or Owner(BARE_POD, pod.namespace, pod.name)
         top_owner = before.store.top_owner(owner)
-        # Only an operator's workload has `members`. It stands for all pods of a custom resource.
-        if top_owner != owner and before.store.workloads[top_owner].members:
+        # Only an operator's workload has `direct_pod_owners`. It stands for all pods of a custom resource.
+        if top_owner != owner and before.store.workloads[top_owner].direct_pod_owners:
             owner = top_owner
         return cls(control_plane, before, snapshot, owner)
 
@@ -191,19 +191,21 @@ class Experiment(Record, dict=True):
 
     def outcome_in(self, world: World) -> Outcome:
         """Return the outcome in a simulation that has ended."""
-        waiting = filter(None, map(world.store.pods.get, world.cache.waiting))
+        waiting = filter(None, map(world.store.pods.get, world.cache.pending_pods))
         replacements = (live for live in waiting if not world.initial.has_pod(live))
-        if self.group:
-            pods = filter(None, map(world.store.pods.get, sorted(self.group)))
+        if self.pending_pod_keys:
+            pods = filter(None, map(world.store.pods.get, sorted(self.pending_pod_keys)))
             mark_unknown_scale_ups(world, [*pods, *replacements])
-            return GroupEndState(world, self.owner, self.before, keys=self.group).outcome()
+            return GroupEndState(
+                world, self.owner, self.before, keys=self.pending_pod_keys
+            ).outcome()
         mark_unknown_scale_ups(world, [*active_pods_of(self.owner, world.store), *replacements])
         outcome = read_outcome(world, self.owner, self.before)
         other_outcomes = (
             read_outcome(world, Owner.of(item), self.before) for item in self.other_workloads
         )
         stuck_neighbours = tuple(filter(None, map(StuckNeighbour.of, other_outcomes)))
-        return replace(outcome, stuck_neighbours=stuck_neighbours)
+        return replace(outcome, other_stuck_rollouts=stuck_neighbours)
 
     def _outcome_over_all_orders(
         self, first: Outcome, world: World, wanted: WantedOutcome
@@ -229,8 +231,8 @@ class Experiment(Record, dict=True):
 
     def _other_orders(self, first: Outcome, world: World) -> Iterator[_SimulatedOrder]:
         """Simulate the orders of events that the first simulation suggests trying."""
-        if self.late_nodes:
-            yield self._run(Choices(), self.late_nodes)
+        if self.late_joining_nodes:
+            yield self._run(Choices(), self.late_joining_nodes)
         old_nodes = self.before.cluster.nodes
         all_nodes = world.initial.cluster.nodes
         adds_several_nodes = len(all_nodes) > len(old_nodes) + 1
@@ -267,7 +269,7 @@ class Experiment(Record, dict=True):
         for seed in _SAMPLE_SEEDS:
             if is_out_of_work():
                 return
-            choices = Choices(sample=seed)
+            choices = Choices(random_state=seed)
             outcome = self._run(choices, by_age=True).outcome
             yield outcome
             adds_nothing = outcome == first and not scale_up_varies
@@ -286,7 +288,7 @@ class Experiment(Record, dict=True):
         priorities = {live.key: live.view.priority for live in pods}
         lowest_priority = min(priorities.values(), default=0)
         return any(
-            (event.code == "bound" and event.at > 0 and event.pod.key in priorities)
+            (event.code == "bound" and event.at_seconds > 0 and event.pod.key in priorities)
             or (event.code == "preempts" and event.pod.view.priority > lowest_priority)
             for event in world.events
         )
@@ -337,8 +339,8 @@ class Experiment(Record, dict=True):
             setup.append(MarkNew((self.owner,)))
         elif item is None and stored is not None and self.is_unattended:
             item = stored
-        elif item is None and stored is not None and not stored.members:
-            # There is nothing to apply. Only an operator's workload (with `members`) keeps running.
+        elif item is None and stored is not None and not stored.direct_pod_owners:
+            # There is nothing to apply. Only an operator's workload (with `direct_pod_owners`) keeps running.
             setup.append(_FreezeWorkload(self.owner))
 
         def is_late(pod: PodView) -> bool:
@@ -347,7 +349,7 @@ class Experiment(Record, dict=True):
             return not is_own if choices.takes_last_option else is_own
 
         def queued_later(world: World) -> frozenset[str]:
-            waiting = [own_pods[key] for key in world.cache.waiting if key in own_pods]
+            waiting = [own_pods[key] for key in world.cache.pending_pods if key in own_pods]
             # Between the deletion and the creation of a Job, any pod may take its room.
             is_recreated = any(map(self.before.has_pod_on_node, waiting))
             if others_first or (is_recreated and choices.choose(2) == 0):
@@ -363,9 +365,9 @@ class Experiment(Record, dict=True):
             Settle(completion.check),
         )
         conditions = Conditions(
-            keeps_waiting=self.is_unattended,
+            outside_waits_never_end=self.is_unattended,
             keeps_first_order=True,
-            is_late=None if by_age else is_late,
+            is_queued_last=None if by_age else is_late,
             queued_later=queued_later,
             is_cut_off=stop_if_out_of_work,
         )
@@ -411,7 +413,7 @@ def as_completed(outcome: Outcome) -> Outcome:
     """Fill in the successful end of a rollout whose simulation `CertainCompletion` cut short."""
     all_ready = Range.of(outcome.wanted)
     effects = tuple(
-        replace(effect, after=all_ready) if effect.is_subject else effect
+        replace(effect, after=all_ready) if effect.is_change_target else effect
         for effect in outcome.effects
     )
     return replace(
@@ -468,9 +470,11 @@ def has_too_many_pod_sizes(cluster: ClusterView, scheduler: Scheduler) -> bool:
     if len(pod_by_size) <= max_attempts or Ability.FILTER_NODE not in scheduler.abilities:
         return False
     # Only a pod that the scheduler checks against all nodes costs a full attempt.
-    tried = (pod for pod in pod_by_size.values() if scheduler.hold_verdict(pod, cluster) is None)
+    tried = (
+        pod for pod in pod_by_size.values() if scheduler.pre_enqueue_rejection(pod, cluster) is None
+    )
     rules_of_pods = filter(None, (scheduler.rules_if_tried(pod, cluster) for pod in tried))
-    on_all_nodes = (rules for rules in rules_of_pods if rules.narrowed_to is None)
+    on_all_nodes = (rules for rules in rules_of_pods if rules.prefilter_node_names is None)
     beyond_limit = islice(on_all_nodes, max_attempts, None)
     return any(beyond_limit)
 
@@ -517,7 +521,7 @@ class CertainCompletion:
         return (
             self._owner in world.store.workloads
             and not world.not_checked
-            and not world.cache.waiting
+            and not world.cache.pending_pods
             and all(subject == self._owner or subject in own_pods for subject in subjects)
             and not any(quota.namespace == self._owner.namespace for quota in quotas)
         )

@@ -45,14 +45,14 @@ class FailingWebhooks:
         self._snapshot = snapshot
         calls = (
             _FailedCall(
-                replace(refusal, reporter=str(_top_workload_of(workload))),
+                replace(refusal, reporting_workload=str(_top_workload_of(workload))),
                 workload.namespace,
                 time_of_last_failure(snapshot, workload),
             )
             for workload, refusal in reported
         )
         oldest_first = sorted(calls, key=lambda call: call.at)
-        latest = {(call.refusal.name, call.namespace): call for call in oldest_first}
+        latest = {(call.refusal.object_name, call.namespace): call for call in oldest_first}
         self._calls = list(latest.values())
         """The latest failed call for each webhook and namespace."""
         self._without_endpoint = webhooks_without_endpoint(snapshot)
@@ -74,30 +74,32 @@ class FailingWebhooks:
         for webhook in webhooks_without_endpoint(now):
             if is_called_for(webhook, pod, now) is not False:  # it is called, or that is unknown
                 message = Unknown.WEBHOOK_NOT_READY.of(webhook.name, webhook.service)
-                yield CreationRefusal(WEBHOOK_FAILS, message, name=webhook.name, is_certain=False)
+                yield CreationRefusal(
+                    WEBHOOK_FAILS, message, object_name=webhook.name, is_certain=False
+                )
                 return
 
     def _apply_report(self, call: _FailedCall, pod: Pod, now: Snapshot) -> CreationRefusal | None:
         """Return the refusal that a reported failure predicts for `pod`; None if there is none."""
         refusal = call.refusal
-        report = call.refusal.report
+        report = call.refusal.reported_message
         if report is None or not refusal_still_applies(report, call.namespace, now):
             return None
-        if webhooks := [webhook for _, webhook in webhooks_named(refusal.name, now)]:
+        if webhooks := [webhook for _, webhook in webhooks_named(refusal.object_name, now)]:
             # `is_called_for` returns None if it is unknown whether the webhook is called.
             is_called = {
                 is_called_for(webhook, pod, now) for webhook in webhooks if webhook.fails_closed
             }
             if is_called <= {False}:
                 return None  # surely no webhook with `failurePolicy: Fail` is called for the pod
-            if call.at and call.at < self._time_of_last_answer(refusal.name):
+            if call.at and call.at < self._time_of_last_answer(refusal.object_name):
                 return None  # the webhook has admitted a pod since the failure
             # The report does not say which of several configurations it is about.
-            configurations = {item.name for item, _ in webhooks_named(refusal.name, now)}
+            configurations = {item.name for item, _ in webhooks_named(refusal.object_name, now)}
             return replace(refusal, is_certain=True in is_called and len(configurations) == 1)
 
         # Without the webhook's configuration, it is unknown which pods it is called for.
-        configurations_were_read = all(map(self._snapshot.read, WEBHOOK_CONFIGURATION_KINDS))
+        configurations_were_read = all(map(self._snapshot.was_read, WEBHOOK_CONFIGURATION_KINDS))
         if pod.namespace != call.namespace and configurations_were_read:
             return None  # nothing suggests that the failure reaches beyond its own namespace
         last_creation = _latest_creation_time(pods_in_namespace(self._snapshot, pod.namespace))

@@ -42,7 +42,7 @@ _UNREACHABLE_NO_EXECUTE: Final = replace(_UNREACHABLE_NO_SCHEDULE, effect=NO_EXE
 class FailNodes(Action):
     """Make nodes unreachable. Their pods are evicted when their tolerations end, but never stop."""
 
-    names: tuple[str, ...]
+    node_names: tuple[str, ...]
     out_of_service: bool = False
     """Whether somebody sets the taint out-of-service, which removes pods and frees disks."""
     zones: frozenset[str] = frozenset()
@@ -52,7 +52,7 @@ class FailNodes(Action):
         world = simulation.world
         cluster = simulation.world.cluster
         world.lost_zones = self.zones
-        failing = set(self.names)
+        failing = set(self.node_names)
         if self.zones:
             failing.update(
                 name for name, node in cluster.nodes.items() if node.labels.get(ZONE) in self.zones
@@ -64,8 +64,10 @@ class FailNodes(Action):
             nodes.write(world, node)
         pods = [live for live in world.store.pods.on_nodes(set(names)) if not live.terminal]
         for live in pods:
-            world.record("node-failed", live, by=Disruption.NODE_LOST if live.active else None)
-            world.update_pod(live, live.pod, ready_since=None, stuck=True)
+            world.record_event(
+                "node-failed", live, by=Disruption.NODE_LOST if live.active else None
+            )
+            world.update_pod(live, live.pod, ready_since=None, cannot_start_or_stop=True)
             world.notify_pod_changed(live)
 
         # If the failure takes the control plane down too, nothing evicts the pods.

@@ -24,7 +24,7 @@ def why_held_is_unknown(live: LivePod, held: PluginResult, snapshot: Snapshot) -
     cause = held.causes[0]
     namespace = live.pod.namespace
     # `if_loaded` gives a class without importing its module, which keeps the start fast.
-    templates_were_read = snapshot.read(RESOURCE_CLAIM_TEMPLATE.if_loaded, namespace)
+    templates_were_read = snapshot.was_read(RESOURCE_CLAIM_TEMPLATE.if_loaded, namespace)
     if isinstance(cause, DEVICE_CLAIM_PENDING.if_loaded) and not templates_were_read:
         # The pod waits for a ResourceClaim, which a template that was not read may provide.
         return SnapshotLacks("ResourceClaimTemplate", namespace=namespace).sentence()

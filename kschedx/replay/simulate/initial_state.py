@@ -70,7 +70,7 @@ class InitialState(Record, dict=True):
 
     Their kubelets do nothing in the simulation.
     """
-    last_serial: int
+    last_uid_serial: int
     """The highest number in the uids that an earlier simulation invented for pods, or 0."""
     shared: dict[Hashable, Any] = field(default_factory=dict)
     """A cache of facts about unchanged pods, which the states from `updated_to` share."""
@@ -85,7 +85,7 @@ class InitialState(Record, dict=True):
         return original is live or (original is not None and original.uid == live.uid)
 
     @cached_property
-    def count_active(self) -> Callable[[Owner], int]:
+    def count_active_pods(self) -> Callable[[Owner], int]:
         """A cached function that counts an owner's pods that are neither finished nor deleted."""
         store = self.store
         return cache(lambda owner: len(store.active_pods_of(owner)))
@@ -113,10 +113,14 @@ class InitialState(Record, dict=True):
     @cached_property
     def starting_or_stopping(self) -> tuple[LivePod, ...]:
         """Pods that a kubelet may be starting or stopping."""
-        return tuple(live for live in self.store.pods.unsettled() if live.node and not live.stuck)
+        return tuple(
+            live
+            for live in self.store.pods.unready_or_terminating()
+            if live.node and not live.cannot_start_or_stop
+        )
 
     @cached_property
-    def unready(self) -> UnreadyPods:
+    def unready_pods(self) -> UnreadyPods:
         """The pods that have a node but are not Ready, sorted by whether they may recover."""
         return UnreadyPods(
             self.starting_or_stopping, self.store, self.cluster, lambda: self.attached
@@ -141,7 +145,7 @@ class InitialState(Record, dict=True):
                     keys.append(view.key)
         return tuple(self.store.pods[key] for key in sorted(keys))
 
-    def why_dead(self, name: str) -> str:
+    def why_node_is_dead(self, name: str) -> str:
         """Return a clause on why one of the `dead_nodes` starts and stops no pod."""
         node = self.cluster.nodes.get(name)
         reported_reason = node and why_not_ready(node.node)
@@ -174,16 +178,16 @@ class InitialState(Record, dict=True):
     def webhooks(self) -> tuple[ServedWebhook, ...]:
         """The webhooks that had a Ready pod when the cluster was read, and still apply."""
         required = required_webhooks(self.snapshot)
-        # `as_read` is the cluster before any fix or simulation, if this snapshot has been edited.
-        served = served_webhooks(self.snapshot.as_read or self.snapshot) if required else ()
+        # `before_changes` is the cluster before any fix or simulation, if this snapshot has been edited.
+        served = served_webhooks(self.snapshot.before_changes or self.snapshot) if required else ()
         return tuple(candidate for candidate in served if candidate.webhook in required)
 
-    def covered_keys(self, budget: str) -> Sequence[str]:
+    def pod_keys_of_budget(self, budget: str) -> Sequence[str]:
         """Return the keys of the pods that the disruption budget "namespace/name" covers."""
         return self._covered_by_namespace[budget.partition("/")[0]].get(budget, ())
 
-    def covered_pods(self, budget: str) -> list[LivePod]:
-        return self.store.pods.with_keys(self.covered_keys(budget))
+    def pods_of_budget(self, budget: str) -> list[LivePod]:
+        return self.store.pods.with_keys(self.pod_keys_of_budget(budget))
 
     @classmethod
     def of(cls, cluster: ClusterView) -> InitialState:
@@ -234,8 +238,10 @@ class InitialState(Record, dict=True):
         old_pods = filter(None, map(before.all(Pod).get, changed_keys))
         changed_pods = [*new_pods.values(), *old_pods]
         store = self._updated_store(table, snapshot, changed_pods) or _build_store(table, snapshot)
-        serial = max(self.last_serial, _last_serial(new_pods.values()))
-        state = replace(self, snapshot=snapshot, cluster=cluster, store=store, last_serial=serial)
+        serial = max(self.last_uid_serial, _last_serial(new_pods.values()))
+        state = replace(
+            self, snapshot=snapshot, cluster=cluster, store=store, last_uid_serial=serial
+        )
         self._share_indexes(state, changed_pods)
         return state
 
@@ -297,7 +303,7 @@ class InitialState(Record, dict=True):
 
 def _ownership_fields(item: Object) -> object:
     """Return the fields of an object that decide what it owns and what owns it."""
-    members = item.members if isinstance(item, Workload) else ()
+    members = item.direct_pod_owners if isinstance(item, Workload) else ()
     return item.name, item.metadata.owner_references, item.metadata.labels, members
 
 

@@ -37,7 +37,7 @@ def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
 
     `node` must already contain the pod.
     """
-    node_without_pod = node.without((live.view,))
+    node_without_pod = node.without_pods((live.view,))
     for name, wanted in sorted(live.view.requests.items()):
         capacity = node_without_pod.allocatable.get(name, 0)
         used = node_without_pod.requested.get(name, 0)
@@ -77,13 +77,13 @@ def _reject(world: World, live: LivePod, reason: str, sentence: str) -> None:
     """Mark a pod as Failed because its kubelet does not admit it."""
     if live.owner is not None:
         world.kubelet_rejections[live.owner, live.node, world.now] += 1
-    world.record("refused", live, sentence=sentence)
+    world.record_event("refused", live, sentence=sentence)
     world.set_terminal_phase(live, FAILED, reason)
 
 
 def stays_unready(world: World, live: LivePod) -> bool:
     """Return whether a pod of the snapshot is assumed not to become Ready by itself."""
-    unready = world.initial.unready
+    unready = world.initial.unready_pods
     has_just_started = live.key in unready.just_started
     # A pod that has only just started counts as failing, except under the most hopeful assumption.
     may_recover = world.recovery is Recovery.FULL and has_just_started
@@ -100,7 +100,7 @@ def start(world: World, live: LivePod) -> None:
         world.event_queue.add(world.now + seconds, STARTED, live.key, live.uid)
         return
     sentence = busy_volumes[0].sentence(live.pod.namespace)
-    world.record("volume-in-use", live, sentence=sentence)
+    world.record_event("volume-in-use", live, sentence=sentence)
     # `driver` is set if it is unknown whether the CSI driver limits the volume to one node.
     if busy_volumes[0].driver:
         world.not_checked[live.key] = sentence
@@ -109,17 +109,17 @@ def start(world: World, live: LivePod) -> None:
 def retry_starts(world: World, need: NeedKind = NeedKind.OBJECT) -> None:
     """Try again to start the pods that lack one kind of thing, by default a ConfigMap or Secret."""
     old_obstacles = {
-        uid: obstacle for uid, obstacle in world.cannot_start.items() if obstacle.need is need
+        uid: obstacle for uid, obstacle in world.cannot_start.items() if obstacle.need_kind is need
     }
     world.starts.drop_settled_doubts(world.snapshot)
     if need is NeedKind.OBJECT:
-        for live in world.initial.unready.supplied_in(world.snapshot):
+        for live in world.initial.unready_pods.pods_unblocked_in(world.snapshot):
             # An unchanged object shows that the simulation has not started or deleted the pod.
             if world.store.pods.get(live.key) is live and live.uid not in old_obstacles:
                 start(world, live)
     if not old_obstacles:
         return
-    for live in list(world.store.pods.unsettled()):
+    for live in list(world.store.pods.unready_or_terminating()):
         if not live.active or live.uid not in old_obstacles:
             continue
         if _find_obstacle(world, live) != old_obstacles[live.uid]:
@@ -131,7 +131,7 @@ def _record_if_blocked(world: World, live: LivePod) -> bool:
     """Record what keeps the pod from starting, and return whether anything does."""
     if obstacle := _find_obstacle(world, live):
         world.cannot_start[live.uid] = obstacle
-        world.record("cannot-start", live, sentence=obstacle.clause)
+        world.record_event("cannot-start", live, sentence=obstacle.clause)
     return obstacle is not None
 
 
@@ -140,8 +140,8 @@ def _find_obstacle(world: World, live: LivePod) -> StartObstacle | None:
 
     An obstacle that is not certain lets the pod start, and is recorded as a doubt.
     """
-    if world.is_dead(live.node):
-        return StartObstacle(world.initial.why_dead(live.node), NeedKind.NODE)
+    if world.is_node_dead(live.node):
+        return StartObstacle(world.initial.why_node_is_dead(live.node), NeedKind.NODE)
     node = world.cluster.nodes[live.node].node
     if node.lacks_network and not live.pod.spec.host_network:
         return StartObstacle(CannotStart.NO_NETWORK.of(live.node), NeedKind.NETWORK)
@@ -150,7 +150,7 @@ def _find_obstacle(world: World, live: LivePod) -> StartObstacle | None:
     for kind, failure, why in _failing_components(world, live):
         if failure.is_certain:
             return StartObstacle(why, kind)
-        world.doubt(live, why)
+        world.record_start_doubt(live, why)
     return None
 
 
@@ -171,14 +171,14 @@ def _failing_components(
 
 def _stop(world: World, live: LivePod) -> None:
     """Mark a deleted pod as stopped, and plan the removal of its object."""
-    world.record("stopped", live)
-    world.event_queue.add(world.now + world.timing.gone_seconds, GONE, live.key, live.uid)
+    world.record_event("stopped", live)
+    world.event_queue.add(world.now + world.timing.removal_seconds, GONE, live.key, live.uid)
     world.set_terminal_phase(live, SUCCEEDED)
     # For the workloads under test (`watched`), remember the room that the pod has left.
     if world.store.workload_of(live) in world.watched and len(world.freed) < MAX_FREED_SLOTS:
         world.freed.append((live, world.cluster))
     # A what-if test may ask for an extra pod to be created at the moment when this one stops.
-    arriving = world.arrivals.pop(live.key, None)
+    arriving = world.extra_pods_by_trigger.pop(live.key, None)
     if arriving is None:
         return
     # The extra pod is created either just after the scheduler tries the waiting pods, or before.
@@ -207,4 +207,4 @@ def handle_event(world: World, code: str, key: str, uid: str) -> None:
     elif code == STOPPED and not live.terminal:
         _stop(world, live)
     elif code == GONE:
-        world.remove(key)
+        world.remove_pod(key)

@@ -23,11 +23,11 @@ class LivePod(Record, dict=True):
     """The Pod object, with the data that scheduling needs, such as its summed requests."""
     owner: Owner | None
     """The pod's controller, such as its ReplicaSet; None for a bare pod."""
-    created: Seconds
+    created_at: Seconds
     """The pod's creation time in the simulation; 0 or negative for pods of the snapshot."""
     ready_since: Seconds | None = None
     """The time at which the pod became Ready; None if it is not Ready."""
-    stuck: bool = False
+    cannot_start_or_stop: bool = False
     """Whether the pod can neither start nor stop.
 
     Either its node is down, or it is still terminating long after its grace period.

@@ -102,9 +102,9 @@ def replacement_for(item: NamedPods) -> PodReplacement:
 def basis_of(item: NamedPods) -> Basis:
     """Return how kschedx knows the operator's behaviour: by test, from source, or assumed."""
     replacement = replacement_for(item)
-    # `is_compared`: tests compare the simulation with the real operator. If the operator deletes no
+    # `is_model_verified`: tests compare the simulation with the real operator. If the operator deletes no
     # pods, the StatefulSet controller does, which is compared too.
-    if replacement.is_compared or not item.deletes_pods:
+    if replacement.is_model_verified or not item.deletes_pods:
         return Basis.COMPARED
     return Basis.ASSUMED if replacement is UNKNOWN_OPERATOR else Basis.SOURCE
 
@@ -114,7 +114,7 @@ def has_bad_health(item: Workload, snapshot: Snapshot) -> bool:
     if not isinstance(item, NamedPods):
         return False
     stored = snapshot.custom_resource(item.group, item.resource_kind, item.namespace, item.name)
-    return stored is not None and stored.health in dict(replacement_for(item).bad_health)
+    return stored is not None and stored.health in dict(replacement_for(item).guards_by_bad_health)
 
 
 def _derive_workload(
@@ -144,7 +144,7 @@ def _derive_workload(
             for pod, stateful_set in zip(pods, stateful_sets, strict=True)
         ),
         deletes_pods=not rolled_by_stateful_sets,
-        container=POD_RULES.get((resource.group, resource.kind), PodRules()).container,
+        container=POD_RULES.get((resource.group, resource.kind), PodRules()).main_container_name,
     )
     sets_by_name = {item.name: item for item in stateful_sets if item is not None}
     for stateful_set in sets_by_name.values():

@@ -35,7 +35,7 @@ def mark_uncertain_new_pods(world: World, workloads: Iterable[Owner | None]) -> 
     missing_facts = missing_facts_of(world, owners)
     for owner in owners:
         fact = missing_facts.get(owner)
-        why = world.actors.doubt(owner) if fact is None else fact.clause
+        why = world.actors.why_pods_may_differ(owner) if fact is None else fact.clause
         if why:
             world.not_checked[str(owner)] = why
     # A webhook may have to admit its own replacement while its last pod is already stopping.

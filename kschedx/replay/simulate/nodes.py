@@ -38,7 +38,7 @@ def write(world: World, node: Node) -> None:
 def _notify_node_changed(world: World, event: NodeEvent) -> None:
     """Requeue the Pending pods that the change may help, and make every DaemonSet sync."""
     world.last_change = world.pods_changed_at = world.now
-    world.queue.move(event, world.now)
+    world.queue.requeue_for_event(event, world.now)
     for owner in world.store.daemon_sets:
         if owner in world.store.workloads:
             world.dirty[owner] = None
@@ -98,7 +98,7 @@ def _register(world: World, node: Node, like: Node, taint: Taint) -> None:
     if model_node is None:
         return
     for pod in static_pods(node, model_node):
-        if world.create(pod, owner_of(pod.metadata)):
+        if world.create_pod(pod, owner_of(pod.metadata)):
             bound = world.bind(world.store.pods[pod.key], node.name)
             kubelet.admit(world, bound)
 
@@ -111,4 +111,4 @@ def remove(world: World, name: str) -> None:
     )
     _notify_node_changed(world, NodeEvent(old, None))
     for live in world.store.pods.on_nodes([name]):
-        world.remove(live.key, with_node=True)
+        world.remove_pod(live.key, with_node=True)

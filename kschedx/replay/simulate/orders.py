@@ -47,16 +47,16 @@ A large rollout has thousands, far more than are ever simulated.
 _MANY_NODES: Final = 150
 """The number of nodes below which a search gets more than the usual computing budget."""
 _EACH_TIME: Final = 2
-"""The rule by which a `Race` is decided anew each time. See `Choices.decide`."""
+"""The rule by which a `Race` is decided anew each time. See `Choices.decide_race`."""
 
 
 def seed_of(number: int) -> int:
-    """Return the seed for `Choices.sample` of the sample with this number."""
+    """Return the seed for `Choices.random_state` of the sample with this number."""
     return pow(7, 100 + number**2, 2**31 - 1)
 
 
 class Race(Enum):
-    """A race that may recur in a simulation. `Choices.decide` decides how it ends.
+    """A race that may recur in a simulation. `Choices.decide_race` decides how it ends.
 
     The races are tried for OpenKruise and LeaderWorkerSet. Each may end the same way throughout a
     rollout, or differently each time. `kschedx why` proposes a change of the template only if it
@@ -111,12 +111,12 @@ class Choices:
 
     The default applies to every choice that has no preset answer in `preset`.
     """
-    sample: int = 0
+    random_state: int = 0
     """If not 0, choices are pseudo-random, and this is the state of the generator.
 
     It starts as a seed, so the same value always gives the same order of events.
     """
-    by_chance: bool = False
+    varies_preemption: bool = False
     """Whether a sample also varies what only matters to preemption: see `chance.py`."""
     lags_once_in: int = 0
     """The scheduler or a controller is late once in this many times; 0 if they never are."""
@@ -135,10 +135,10 @@ class Choices:
         position = len(self.made)
         if position < len(self.preset) and self.preset[position] < options:
             choice = self.preset[position]
-        elif self.sample:
+        elif self.random_state:
             # A Lehmer generator (MINSTD). The shift scales its 31 bits to the range of options.
-            self.sample = self.sample * 48271 % (2**31 - 1)
-            choice = self.sample * options >> 31
+            self.random_state = self.random_state * 48271 % (2**31 - 1)
+            choice = self.random_state * options >> 31
         else:
             choice = options - 1 if self.takes_last_option else 0
         self.made.append(choice)
@@ -146,7 +146,7 @@ class Choices:
         self.results.mark_choice()
         return choice
 
-    def decide(self, race: Race, options: int = 2) -> int:
+    def decide_race(self, race: Race, options: int = 2) -> int:
         """Return the index of the option with which a race ends this time.
 
         The first call for a race chooses its rule: always the first option (0), always the last
@@ -160,7 +160,7 @@ class Choices:
             return self.choose(options)
         return 0 if rule == 0 else options - 1
 
-    def lags(self) -> bool:
+    def decide_if_late(self) -> bool:
         """Return whether the scheduler or a controller is late this time."""
         return bool(self.lags_once_in) and self.choose(self.lags_once_in) == 0
 
@@ -179,7 +179,7 @@ class Choices:
 
         It is 0 unless this is the first order of a search, and a race has come up in it.
         """
-        is_first_order = self.least_favourable and not self.sample
+        is_first_order = self.least_favourable and not self.random_state
         if not (self.races and is_first_order):
             return 0
         return min(MAX_SAMPLES, _MAX_SAMPLED_CHOICES // len(self.made))
@@ -204,7 +204,7 @@ class Choices:
         choice.
         """
         other_winners = self.with_other_winners()
-        samples = [Choices(sample=seed_of(number)) for number in range(self.sample_count)]
+        samples = [Choices(random_state=seed_of(number)) for number in range(self.sample_count)]
         branches = islice(self._branches(), MAX_ALTERNATIVES)
         return [
             *other_winners,
@@ -305,7 +305,7 @@ def explore(
         run = simulate(choices)
         all_runs.append(run)
         is_new_order = tuple(choices.made) not in seen_orders
-        if is_new_order or not choices.sample:
+        if is_new_order or not choices.random_state:
             run_count += 1
         if run.succeeds:
             best = best if best.succeeds else run

@@ -34,7 +34,9 @@ def is_unrelated_pending(world: World, live: LivePod) -> bool:
     if not world.initial.has_pod(live) or world.initial.store.pods[live.key].node:
         return False
     budgets = world.initial.budgets
-    covered = (pod for key in budgets.covering(live.pod) for pod in world.initial.covered_pods(key))
+    covered = (
+        pod for key in budgets.covering(live.pod) for pod in world.initial.pods_of_budget(key)
+    )
     return world.watched.isdisjoint(map(world.store.workload_of, (live, *covered)))
 
 

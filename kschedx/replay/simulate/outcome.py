@@ -47,7 +47,7 @@ class Stop(Record):
     """The pod that the workload waits for, as "namespace/name"; empty if there is none."""
     reason: str = ""
     """Why the scheduler, API server or kubelet rejects the pod, or what else holds it."""
-    noun: Hidden[str] = "pod"
+    blocked_object_noun: Hidden[str] = "pod"
     """What cannot be created or started. A quota may also refuse a ReplicaSet."""
 
 
@@ -74,7 +74,7 @@ class StuckNeighbour(Record):
     @classmethod
     def across(cls, runs: Sequence[Outcome]) -> Iterator[StuckNeighbour]:
         """Yield the worst end of each rollout that gets stuck in any order of events."""
-        stuck = [neighbour for run in runs for neighbour in run.stuck_neighbours]
+        stuck = [neighbour for run in runs for neighbour in run.other_stuck_rollouts]
         for workload in sorted({neighbour.workload for neighbour in stuck}):
             ends = [neighbour for neighbour in stuck if neighbour.workload == workload]
             is_certain = sum(end.is_certain for end in ends) == len(runs)
@@ -253,7 +253,7 @@ class QueueEndState(Record):
     """What may still get a node for a pod that fits none, such as an autoscaler."""
     evicted: tuple[str, ...] = ()
     """The names of the jobs that Kueue evicts to admit the workload."""
-    preempts: Hidden[bool] = False
+    is_rescue_by_preemption: Hidden[bool] = False
     """Whether `rescue` is the scheduler's preemption."""
     waits_for_turn: Hidden[bool] = False
     """Whether the queue has enough quota for the workload, and other jobs only use it for now."""
@@ -274,7 +274,7 @@ class DrainEndState(Record):
     """The pods whose emptyDir data is lost, as "namespace/name"."""
     lost_claims: tuple[str, ...] = ()
     """The claims whose data is on the local disks of replaced nodes."""
-    tied_claims: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
+    local_claims_by_workload: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
     """Each claim, with its workload, whose local volume keeps a replaced pod Pending."""
 
 
@@ -326,11 +326,11 @@ class Outcome(Record):
     """What Kueue does with the workload; null if it does not wait for Kueue."""
     nodes: Hidden[tuple[str, ...]] = ()
     """The nodes that the workload's pods get, in that order."""
-    pending: Hidden[tuple[str, ...]] = ()
+    pending_replacements: Hidden[tuple[str, ...]] = ()
     """The replacements of drained pods that get no node."""
     effects: Hidden[tuple[Effect, ...]] = ()
     """The effects on this workload and on those that lose pods to it, the worst first."""
-    stuck_neighbours: Hidden[tuple[StuckNeighbour, ...]] = ()
+    other_stuck_rollouts: Hidden[tuple[StuckNeighbour, ...]] = ()
     """The rollouts of other workloads that the fix starts, and that get stuck."""
     preempted_pods: Hidden[tuple[PreemptedPod, ...]] = ()
     """Each victim of preemption in this order of events."""
@@ -350,7 +350,7 @@ class Outcome(Record):
         return is_done and not self.not_checked
 
     @property
-    def best(self) -> Outcome:
+    def best_case(self) -> Outcome:
         """The outcome in the most favourable order of events that was simulated."""
         return self.otherwise or self
 
@@ -368,7 +368,7 @@ class Outcome(Record):
     @property
     def may_fail(self) -> bool:
         """Whether the goal is reached only in some orders of events."""
-        return self.best.reaches_goal and not self.reaches_goal
+        return self.best_case.reaches_goal and not self.reaches_goal
 
     @property
     def preempted(self) -> tuple[Evictions, ...]:
@@ -396,7 +396,7 @@ class Outcome(Record):
         return self.harm_range or Harm.across([self])
 
     @property
-    def has_range(self) -> bool:
+    def has_varying_victims(self) -> bool:
         """Whether the victims depend on the order of events, and are not always a single pod."""
         return self.harm_range is not None and not self.harm_range.is_one_pod
 
@@ -407,7 +407,7 @@ class Outcome(Record):
         If there is always a single victim, it is that of this outcome, and `evicted_instead` has
         the alternatives.
         """
-        return self.harm if self.has_range else Harm.across([self])
+        return self.harm if self.has_varying_victims else Harm.across([self])
 
     @property
     def harm_for_returning_pods(self) -> Harm:
@@ -430,12 +430,12 @@ class Outcome(Record):
             and len(other.victims) <= len(self.victims)
             and other.left_pending <= self.left_pending
             and len(other.displaced) <= len(self.displaced)
-            and len(other.stuck_neighbours) <= len(self.stuck_neighbours)
-            and other.added_count <= self.added_count
+            and len(other.other_stuck_rollouts) <= len(self.other_stuck_rollouts)
+            and other.added_node_count <= self.added_node_count
         )
 
     @property
-    def added_count(self) -> int:
+    def added_node_count(self) -> int:
         return sum(pool.count for pool in self.added_nodes)
 
     @classmethod
@@ -465,7 +465,7 @@ class Outcome(Record):
             worst,
             lowest_ready=min(run.lowest_ready for run in runs),
             harm_range=harm if harm_varies else None,
-            stuck_neighbours=tuple(StuckNeighbour.across(runs)),
+            other_stuck_rollouts=tuple(StuckNeighbour.across(runs)),
         )
         if len(runs) > 1 and _progress_key(best) != _progress_key(worst):
             return replace(worst, otherwise=best)

@@ -32,24 +32,24 @@ _SAMPLE_SIZE: Final = 100
 
 
 def quick_attempt(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Attempt:
-    """Schedule a pod without preemption. The attempt's `winners` are its best nodes.
+    """Schedule a pod without preemption. The attempt's `best_nodes` are its best nodes.
 
     In a large cluster, only some nodes with room are tried.
     """
     is_large = len(cluster.nodes) >= _LARGE_CLUSTER_NODES
     # A rule that looks at other nodes, such as topology spread, needs the whole cluster.
-    if is_large and not scheduler.reads_beyond_node(pod, cluster):
+    if is_large and not scheduler.depends_on_other_nodes(pod, cluster):
         sample = list(islice(_allowed_nodes_with_room(pod, cluster), _SAMPLE_SIZE))
         attempt = scheduler.place(pod, cluster.with_only_nodes(sample))
         has_tried_all = len(sample) < _SAMPLE_SIZE
-        if attempt.winners or has_tried_all:
+        if attempt.best_nodes or has_tried_all:
             return attempt
     return scheduler.place(pod, cluster)
 
 
 def _allowed_nodes_with_room(pod: PodView, cluster: ClusterView) -> Iterator[NodeView]:
     """Return the nodes that the pod selects and tolerates, and that have room for its requests."""
-    names = cluster.sort_node_names(TargetPools(pod.pod, cluster).open_nodes)
+    names = cluster.sort_node_names(TargetPools(pod.pod, cluster).allowed_nodes)
     return (node for node in map(cluster.nodes.__getitem__, names) if node.has_room_for(pod))
 
 
@@ -61,7 +61,7 @@ def find_fitting_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) 
     can_sample = len(cluster.nodes) >= _LARGE_CLUSTER_NODES
     if can_sample and (node := find_node_with_alternatives(pod, cluster, scheduler, _SAMPLE_SIZE)):
         return node
-    return next(iter(quick_attempt(pod, cluster, scheduler).winners), "")
+    return next(iter(quick_attempt(pod, cluster, scheduler).best_nodes), "")
 
 
 def find_node_with_alternatives(
@@ -88,8 +88,8 @@ def best_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
     may_skip_scoring = (
         len(cluster.nodes) >= _LARGE_CLUSTER_NODES
         and Ability.FILTER_NODE in scheduler.abilities
-        and scheduler.reads_beyond_node(pod, cluster)  # otherwise, `quick_attempt` samples
-        and scheduler.hold_verdict(pod, cluster) is None
+        and scheduler.depends_on_other_nodes(pod, cluster)  # otherwise, `quick_attempt` samples
+        and scheduler.pre_enqueue_rejection(pod, cluster) is None
     )
     if may_skip_scoring and (rules := scheduler.rules_if_tried(pod, cluster)):
         fitting = filter(rules.fits, cluster.nodes_with_free(pod.requests))
@@ -97,7 +97,7 @@ def best_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
             return ""
         if all(_are_equal_and_empty(first, node) for node in fitting):
             return first.name
-    return next(iter(quick_attempt(pod, cluster, scheduler).winners), "")
+    return next(iter(quick_attempt(pod, cluster, scheduler).best_nodes), "")
 
 
 def _are_equal_and_empty(one: NodeView, other: NodeView) -> bool:

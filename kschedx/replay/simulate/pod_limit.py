@@ -52,7 +52,7 @@ def has_huge_pending_workload(world: World) -> bool:
 
     Its pods would fill any node that is added.
     """
-    owners = {live.owner for live in world.store.pods.with_keys(world.cache.waiting)}
+    owners = {live.owner for live in world.store.pods.with_keys(world.cache.pending_pods)}
     workloads = (world.store.workloads.get(owner) for owner in owners if owner is not None)
     return any(item.desired_pods > MAX_PODS_IN_CLUSTER for item in workloads if item is not None)
 
@@ -62,7 +62,7 @@ def pod_limit(world: World, owner: Owner, wanted: int) -> int:
     # The limit is never below the number of existing pods, in all ReplicaSets of a Deployment.
     parent = world.store.owner_of(owner)
     siblings = world.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
-    existing = sum(map(world.initial.count_active, siblings))
+    existing = sum(map(world.initial.count_active_pods, siblings))
     if wanted <= MAX_PODS_IN_CLUSTER:
         return max(MAX_PODS_PER_CONTROLLER, existing)
     return max(_pods_worth_simulating(world, owner, wanted), existing)

@@ -174,7 +174,7 @@ class PodTable:
         ordered = filter(arrived.__contains__, self._changed) if len(arrived) > 1 else arrived
         return [live for live in self.with_keys([*kept, *ordered]) if live.node in names]
 
-    def unsettled(self) -> list[LivePod]:
+    def unready_or_terminating(self) -> list[LivePod]:
         """Return the pods that are not Ready, or are being deleted."""
         kept = dict.fromkeys(filterfalse(self._removed.__contains__, self._base.unsettled))
         pods = self.with_keys(kept | self._changed)

@@ -130,14 +130,14 @@ class Refusals:
         Return None if there was no dry run, if `source` has another template than the one that was
         tried, or if the replay finds the same refusal.
         """
-        dry_run = now.next_pods.get(owner)
+        dry_run = now.next_pod_dry_runs.get(owner)
         if not dry_run:
             return None
         stored = stored_workload(owner, self._snapshot)
         is_revision = isinstance(source, Revision) and Owner.of(source) != owner
         if not stored or self._template_differs(stored, source, is_revision=is_revision):
             return None
-        admission_as_read = Admission(self._snapshot.as_read or self._snapshot, self._server)
+        admission_as_read = Admission(self._snapshot.before_changes or self._snapshot, self._server)
         return (
             None
             if replay_reproduces_refusal(dry_run.pod_codes, stored, admission_as_read)
@@ -156,7 +156,7 @@ class Refusals:
         still_holds = refusal_still_applies(report, owner.namespace, now)  # None if that is unknown
         # The usage of a new quota is counted from the objects that exist.
         is_recounted = is_miscounted and self._is_recreated(
-            f"{owner.namespace}/{refusal.name}", now
+            f"{owner.namespace}/{refusal.object_name}", now
         )
         if still_holds is False or is_recounted:
             return None
@@ -164,9 +164,9 @@ class Refusals:
             # A missing PriorityClass, RuntimeClass or ServiceAccount stops the pods that name it.
             name = names_by_refusal_code(template_of(source).spec, source, now)[refusal.code]
             if name is not None:  # it is None if the input does not show the ServiceAccount
-                return refusal if name == refusal.name else None
+                return refusal if name == refusal.object_name else None
         is_revision = isinstance(source, Revision) and Owner.of(source) != owner
-        if is_revision and refusal.about == NO_REPLICA_SET:
+        if is_revision and refusal.object_or_resource == NO_REPLICA_SET:
             return None  # only the new ReplicaSet was refused, and this one exists
         if refusal.code == WEBHOOK_FAILS:
             return refusal  # a webhook that does not answer fails for any template
@@ -183,7 +183,7 @@ class Refusals:
             rules = level.rules_violated_by(traits)
             if not rules:
                 return None
-            refusal = replace(security_refusal(level, traits, rules), report=report)
+            refusal = replace(security_refusal(level, traits, rules), reported_message=report)
         return replace(refusal, is_certain=is_certain)
 
     def _is_recreated(self, quota_key: str, now: Snapshot) -> bool:
@@ -224,15 +224,15 @@ class Refusals:
             # A simulation counts the pods itself, so it cannot find a refusal that comes from a
             # wrong count in the quota's status.
             if isinstance(cause, QuotaRefusal) and cause.is_miscounted:
-                miscounted_quotas.add(cause.name)
+                miscounted_quotas.add(cause.object_name)
             elif isinstance(cause, CreationRefusal):
                 replayed_codes.add(cause.code)
         for cause in causes:
-            if cause.report is None:
+            if cause.reported_message is None:
                 continue
-            refusal = replace(refusal_in(cause.report), about=cause.code)
+            refusal = replace(refusal_in(cause.reported_message), object_or_resource=cause.code)
             is_replica_set_quota = cause.code == NO_REPLICA_SET and self._replica_sets_fill_quota(
-                refusal.name, owner
+                refusal.object_name, owner
             )
             # CREATION_REFUSED is the code of a report of no known kind, which any replayed refusal
             # may explain.
@@ -242,8 +242,10 @@ class Refusals:
             older = self._older_reporters(stored) if cause.code == CREATION_REFUSED else frozenset()
             if is_explained or is_replica_set_quota:
                 return None
-            is_miscounted = refusal.code == "quota-exceeded" and refusal.name in miscounted_quotas
-            return _ReportedRefusal(stored, cause.report, refusal, older, is_miscounted)
+            is_miscounted = (
+                refusal.code == "quota-exceeded" and refusal.object_name in miscounted_quotas
+            )
+            return _ReportedRefusal(stored, cause.reported_message, refusal, older, is_miscounted)
         return None
 
     def _replica_sets_fill_quota(self, quota_name: str, owner: Owner) -> bool:

@@ -77,13 +77,13 @@ class Rollout(Scenario):
     """Whether the pods that are not Ready now, or their replacements, become Ready."""
     after_taint_evictions: bool = False
     """Whether to begin only after NoExecute taints have evicted their pods, as on a dead node."""
-    also: tuple[Workload, ...] = ()
+    other_workloads: tuple[Workload, ...] = ()
     """Other workloads that are changed when the rollout starts, in this order.
 
     By default, the rollout's own workload (`versions[0]`) is applied before them. List it here to
     give it another position.
     """
-    arrivals: Mapping[str, Pod] = field(default_factory=dict)
+    extra_pods_by_trigger: Mapping[str, Pod] = field(default_factory=dict)
     """Extra pods to create during the rollout, each keyed by the pod that triggers it.
 
     For example, {"prod/db-0": pod} creates `pod` when db-0 stops. The extra pods have no
@@ -93,7 +93,7 @@ class Rollout(Scenario):
     """Whether the old pods of a changed OnDelete workload are deleted one by one."""
     through_abort: bool = False
     """Whether to simulate the controller's abort of the last version, or to end before it."""
-    keeps_waiting: bool = False
+    outside_waits_never_end: bool = False
     """Whether a controller that waits for something outside, such as a hook, waits forever.
 
     By default, such a wait ends at once.
@@ -110,12 +110,14 @@ class Rollout(Scenario):
         return Owner.of(self.versions[0])
 
     @property
-    def first_changes(self) -> tuple[Workload, ...]:
+    def workloads_applied_first(self) -> tuple[Workload, ...]:
         """The workloads that are applied at the start of the rollout, in order."""
         first = self.versions[0]
-        if not any(Owner.of(item) == self.owner for item in self.also):
-            return (first, *self.also)
-        return tuple(first if Owner.of(item) == self.owner else item for item in self.also)
+        if not any(Owner.of(item) == self.owner for item in self.other_workloads):
+            return (first, *self.other_workloads)
+        return tuple(
+            first if Owner.of(item) == self.owner else item for item in self.other_workloads
+        )
 
     def simulate(self, choices: Choices | None = None) -> SimulatedRollout:
         """Simulate the rollout in the order of events that `choices` selects.
@@ -134,20 +136,23 @@ class Rollout(Scenario):
         set_aside_undecided(result.world)
         return simulated
 
-    def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
+    def with_amended_workload(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
         if owner == self.owner:
             return replace(self, versions=[amend(version) for version in self.versions])
-        also = (amend(item) if Owner.of(item) == owner else item for item in self.also)
-        return replace(self, also=tuple(also))
+        also = (amend(item) if Owner.of(item) == owner else item for item in self.other_workloads)
+        return replace(self, other_workloads=tuple(also))
 
     def changes_other_objects(self, result: Result) -> bool:
         """Return whether the rollout is part of a change that writes or deletes more."""
         return False
 
     def _run(self, choices: Choices | None) -> Result:
-        first_version = Apply(self.first_changes, self.deletes_old_pods), Settle(self.until)
+        first_version = (
+            Apply(self.workloads_applied_first, self.deletes_old_pods),
+            Settle(self.until),
+        )
         actions = *self._earlier_actions, *first_version, *self._later_actions
-        subjects = frozenset(map(Owner.of, self.first_changes))
+        subjects = frozenset(map(Owner.of, self.workloads_applied_first))
         change = Change(actions, subjects, conditions=self._conditions)
         return run(self.control_plane, self.snapshot, change, choices)
 
@@ -173,8 +178,8 @@ class Rollout(Scenario):
             policy=self.policy,
             recovery=self.recovery,
             never_ready=self._has_first_template if self.never_ready else None,
-            arrivals=self.arrivals,
-            keeps_waiting=self.keeps_waiting,
+            extra_pods_by_trigger=self.extra_pods_by_trigger,
+            outside_waits_never_end=self.outside_waits_never_end,
             taken_by_undecided=self.taken_by_undecided,
             is_held_back=self.is_held_back,
         )
@@ -194,7 +199,7 @@ class _LetAbort(Action):
 
     def perform(self, simulation: Simulation) -> None:
         controller = controller_of(simulation.world, self.owner)
-        if controller.aborts_after is not None:
+        if controller.abort_after_seconds is not None:
             controller.abort()
             simulation.run()
 
@@ -265,7 +270,7 @@ class SimulatedRollout(Record, dict=True):
         return self.result.unrelated_preemptions
 
     @cached_property
-    def own_events(self) -> Sequence[SimulationEvent]:
+    def events_caused_by_change(self) -> Sequence[SimulationEvent]:
         """The events since the change that would not happen without it."""
         _, events_before_change = self.world.changes[0]
         return [
@@ -300,10 +305,10 @@ class SimulatedRollout(Record, dict=True):
         awaits_old_pod = self.item.has_ordinals or any(
             live.terminating and live.node in daemon_nodes for live in pods
         )
-        if awaits_old_pod or len(active) != self.wanted:
+        if awaits_old_pod or len(active) != self.desired_count:
             return tuple(pods)
         updated = sum(map(self._is_available, self.controller.updated_pods(active)))
-        return tuple(active if updated == self.wanted else pods)
+        return tuple(active if updated == self.desired_count else pods)
 
     @cached_property
     def new_pods(self) -> tuple[LivePod, ...]:
@@ -320,7 +325,7 @@ class SimulatedRollout(Record, dict=True):
         return live.available(self.item.min_ready_seconds, self.world.now)
 
     @cached_property
-    def not_ready(self) -> tuple[LivePod, ...]:
+    def unavailable_pods(self) -> tuple[LivePod, ...]:
         """The workload's pods that are terminating or have not been Ready for `minReadySeconds`."""
         return tuple(live for live in self.pods if live.terminating or not self._is_available(live))
 
@@ -332,10 +337,10 @@ class SimulatedRollout(Record, dict=True):
         terminating and old pods come last, since a rolling update does not wait for them.
         """
         if not self.item.uses_replica_sets:
-            return min(self.not_ready, key=lambda live: bool(live.node), default=None)
+            return min(self.unavailable_pods, key=lambda live: bool(live.node), default=None)
         old_keys = {live.key for live in self.old_pods}
         return min(
-            self.not_ready,
+            self.unavailable_pods,
             key=lambda live: (live.key in old_keys, bool(live.node), live.terminating),
             default=None,
         )
@@ -343,7 +348,9 @@ class SimulatedRollout(Record, dict=True):
     @property
     def on_dead_nodes(self) -> list[str]:
         """The nodes on which the rollout waits for a pod, and whose kubelets do not respond."""
-        return sorted({live.node for live in self.not_ready} & set(self.world.initial.dead_nodes))
+        return sorted(
+            {live.node for live in self.unavailable_pods} & set(self.world.initial.dead_nodes)
+        )
 
     @property
     def skipped_dead_nodes(self) -> list[str]:
@@ -359,16 +366,16 @@ class SimulatedRollout(Record, dict=True):
         pods = [live for live in self.world.store.pods_of_workload(self.owner) if not live.terminal]
         updated = {live.key for live in self.controller.updated_pods(pods)}
         with_old_pod = {live.node for live in pods if live.key not in updated}
-        eligible = DaemonNodeFilter.of(item).names_in(self.world.cluster)
+        eligible = DaemonNodeFilter.of(item).node_names_in(self.world.cluster)
         return sorted(with_old_pod.intersection(dead_nodes).difference(eligible))
 
     @cached_property
-    def wanted(self) -> int:
+    def desired_count(self) -> int:
         """The number of pods that the workload should have."""
         return self.controller.desired_pods()
 
     @cached_property
-    def updated(self) -> int:
+    def updated_available_count(self) -> int:
         """The number of pods that have the new revision, are available, and are not terminating."""
         return sum(live.active and self._is_available(live) for live in self.new_pods)
 
@@ -392,30 +399,30 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def complete(self) -> bool:
-        return self.updated == self.wanted == len(self.pods)
+        return self.updated_available_count == self.desired_count == len(self.pods)
 
     @property
     def succeeds(self) -> bool:
         """Whether the rollout completes, or goes as far as the workload's settings allow."""
-        return self.complete or bool(self.held_by)
+        return self.complete or bool(self.hold_reason)
 
     @cached_property
-    def held_by(self) -> str:
+    def hold_reason(self) -> str:
         """The workload setting that keeps old pods on purpose, such as a partition.
 
         It is empty if there is no such setting.
         """
         if self.complete:
             return ""
-        if self.permanent_wait is not None:
-            return self.permanent_wait.cause
-        healthy = not self.not_ready and len(self.pods) == self.wanted
+        if self.endless_outside_wait is not None:
+            return self.endless_outside_wait.cause
+        healthy = not self.unavailable_pods and len(self.pods) == self.desired_count
         return self.controller.why_update_is_held(self.old_pods, healthy=healthy)
 
     @property
-    def permanent_wait(self) -> OutsideWait | None:
-        """What the controller waits for outside the simulation, if `keeps_waiting` is set."""
-        return self.controller.outside_wait() if self.rollout.keeps_waiting else None
+    def endless_outside_wait(self) -> OutsideWait | None:
+        """What the controller waits for outside the simulation, if `outside_waits_never_end` is set."""
+        return self.controller.outside_wait() if self.rollout.outside_waits_never_end else None
 
     def with_permanent_wait(self) -> SimulatedRollout:
         """Simulate again, assuming that what the controller waits for, such as a hook, never ends.
@@ -425,8 +432,11 @@ class SimulatedRollout(Record, dict=True):
         """
         if not self.succeeds or self.world.not_checked or not self.controller.outside_wait():
             return self
-        waiting = replace(self.rollout, keeps_waiting=True).simulate()
-        ends_the_same = (waiting.updated, len(waiting.pods)) == (self.updated, len(self.pods))
+        waiting = replace(self.rollout, outside_waits_never_end=True).simulate()
+        ends_the_same = (waiting.updated_available_count, len(waiting.pods)) == (
+            self.updated_available_count,
+            len(self.pods),
+        )
         return self if ends_the_same else waiting
 
     def without_recovery(self) -> SimulatedRollout:
@@ -434,7 +444,7 @@ class SimulatedRollout(Record, dict=True):
 
         Return that simulation if only it fails, and otherwise this one.
         """
-        unready = self.world.initial.unready
+        unready = self.world.initial.unready_pods
         rollout = self.rollout
         # Only a success that is known can be put in doubt, and only by a pod that keeps failing.
         if (
@@ -468,7 +478,7 @@ class SimulatedRollout(Record, dict=True):
         ):
             return
         as_rollback = partial(rolled_back_to, revision=revision, snapshot=snapshot)
-        if self.rollout.amended(self.owner, as_rollback).simulate().succeeds:
+        if self.rollout.with_amended_workload(self.owner, as_rollback).simulate().succeeds:
             number = revision_number(revision) or revision.name
             self.world.not_checked[str(self.owner)] = Unknown.MAY_BE_ROLLBACK.of(number)
 
@@ -479,7 +489,11 @@ class SimulatedRollout(Record, dict=True):
         After `without_recovery`, they are all that stops the rollout. Otherwise the list is empty.
         """
         assumes_no_recovery = self.rollout.recovery is Recovery.NONE
-        return self.world.initial.unready.failing_pods_of(self.owner) if assumes_no_recovery else []
+        return (
+            self.world.initial.unready_pods.failing_pods_of(self.owner)
+            if assumes_no_recovery
+            else []
+        )
 
     @property
     def refusals(self) -> Iterator[CreationRefusal]:
@@ -510,9 +524,11 @@ class SimulatedRollout(Record, dict=True):
         They are the workload's own pods, or hold the quota, volume or room that it waits for.
         """
         awaited = self.stuck_pod
-        unsettled = self.world.store.pods.unsettled()
-        never_stop = sorted((live for live in unsettled if live.stuck), key=lambda live: live.key)
-        blocking_keys = {live.key for live in self.not_ready}
+        unsettled = self.world.store.pods.unready_or_terminating()
+        never_stop = sorted(
+            (live for live in unsettled if live.cannot_start_or_stop), key=lambda live: live.key
+        )
+        blocking_keys = {live.key for live in self.unavailable_pods}
         # The quota count/pods includes every Pod object, whatever its state.
         lacks_pod_quota = any(
             isinstance(refusal, QuotaRefusal) and refusal.resource == POD_OBJECTS

@@ -52,29 +52,33 @@ class Result(Record, dict=True):
         return UnrelatedPreemptions.of(self.world)
 
     @cached_property
-    def own_events(self) -> Sequence[SimulationEvent]:
+    def events_caused_by_change(self) -> Sequence[SimulationEvent]:
         """The events that would not happen without the change."""
         return self.unrelated_preemptions.leave_out(self.world.events)
 
     @cached_property
-    def reader(self) -> EffectReader:
+    def effect_reader(self) -> EffectReader:
         """The object that computes the `effects` from the simulation's events."""
         return EffectReader(
-            self.world, self.world.initial, self.world.subjects, self.unrelated_preemptions
+            self.world, self.world.initial, self.world.target_workloads, self.unrelated_preemptions
         )
 
-    def reader_since(self, before: InitialState) -> EffectReader:
-        """Return a `reader` that compares the end with `before` instead of with the start.
+    def effect_reader_since(self, before: InitialState) -> EffectReader:
+        """Return a `effect_reader` that compares the end with `before` instead of with the start.
 
         A fix edits the cluster before the simulation starts, and `before` is the cluster without
         it.
         """
-        return self.reader if before is self.world.initial else replace(self.reader, before=before)
+        return (
+            self.effect_reader
+            if before is self.world.initial
+            else replace(self.effect_reader, before=before)
+        )
 
     @property
     def effects(self) -> tuple[Effect, ...]:
         """The effect on each workload that the change has touched, the worst first."""
-        return self.reader.effects
+        return self.effect_reader.effects
 
     @cached_property
     def snapshot(self) -> Snapshot:
@@ -107,7 +111,7 @@ def run(
         action.perform(simulation)
     if conditions.queued_later is not None:
         world.queued_later = conditions.queued_later(world)
-    simulation.start(conditions.is_late)
+    simulation.start(conditions.is_queued_last)
     return Result(change, simulation).continue_with(*change.actions)
 
 
@@ -127,11 +131,11 @@ def _build_world(
     conditions = change.conditions
     timing = chance.timing_for(choices, conditions.timing)
     world = World(plane, snapshot, timing, policy=conditions.policy, choices=choices)
-    world.watched.update(change.subjects, change.watched)
-    world.subjects.update(change.subjects)
+    world.watched.update(change.target_workloads, change.watched)
+    world.target_workloads.update(change.target_workloads)
     world.recovery = conditions.recovery
-    world.arrivals = dict(conditions.arrivals)
-    world.keeps_waiting = conditions.keeps_waiting
+    world.extra_pods_by_trigger = dict(conditions.extra_pods_by_trigger)
+    world.outside_waits_never_end = conditions.outside_waits_never_end
     world.taken_by_undecided = conditions.taken_by_undecided
     world.keeps_first_order = conditions.keeps_first_order
     world.is_cut_off = conditions.is_cut_off

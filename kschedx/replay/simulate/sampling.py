@@ -45,7 +45,7 @@ def may_vary(effects: Effects) -> bool:
     """
     bystanders = [effect for effect in effects if effect.is_bystander]
     is_preempted = any(Disruption.PREEMPTED in effect.disruptions for effect in bystanders)
-    compete_for_room = len(bystanders) > 1 and any(effect.unplaced for effect in bystanders)
+    compete_for_room = len(bystanders) > 1 and any(effect.unplaced_count for effect in bystanders)
     return is_preempted or compete_for_room
 
 
@@ -79,7 +79,7 @@ def sample_effects(
             break
         # Both forms decide choices, such as between equally good nodes, by the same seed. Only
         # `random_order` also varies the timing of pods, and the order of equal victims.
-        choices = Choices(sample=seed_of(number)) if is_large else chance.random_order(number)
+        choices = Choices(random_state=seed_of(number)) if is_large else chance.random_order(number)
         sample = simulate(choices)
         if sample is None:
             continue

@@ -38,7 +38,7 @@ class Scenario(Record):
         """Simulate one order of events. By default, it is the one most likely to fail."""
         raise NotImplementedError
 
-    def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
+    def with_amended_workload(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
         """Return a copy in which the change applies `amend(workload)` for the workload `owner`."""
         raise NotImplementedError
 
@@ -49,7 +49,7 @@ class Scenario(Record):
         """
         return None
 
-    def whole(self, part: Simulated) -> Simulated:
+    def whole_simulation(self, part: Simulated) -> Simulated:
         """Return the simulation of the whole change, given `part`, a simulation of this scenario.
 
         The two differ only if this scenario is a part of a larger one, like a rollout in a script.
@@ -80,7 +80,7 @@ class PlainChange(Scenario):
     def simulate(self, choices: Choices | None = None) -> SimulatedChange:
         return SimulatedChange(self, run(self.control_plane, self.snapshot, self.change, choices))
 
-    def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
+    def with_amended_workload(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
         def amend_action(action: Action) -> Action:
             if not isinstance(action, Apply):
                 return action
@@ -114,5 +114,5 @@ class SimulatedChange(Record):
         return all(
             effect.after.min == effect.wanted == len(active_pods_of(effect.owner, store))
             for effect in self.effects
-            if effect.is_subject
+            if effect.is_change_target
         )

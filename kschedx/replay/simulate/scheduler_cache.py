@@ -44,7 +44,7 @@ class SchedulerCache:
         return self._cluster.snapshot
 
     @property
-    def waiting(self) -> Mapping[str, PodView]:
+    def pending_pods(self) -> Mapping[str, PodView]:
         """The pods that wait for a node, by "namespace/name"."""
         return self._cluster.waiting
 
@@ -66,11 +66,11 @@ class SchedulerCache:
         self.scheduler_names.add(pod.pod.spec.scheduler_name)
         if _has_ephemeral_volume(pod):
             self.waiting_with_ephemeral_volumes.add(pod.key)
-        self._cluster = self._cluster.with_waiting(pod)
+        self._cluster = self._cluster.with_pending_pod(pod)
 
     def remove_waiting(self, key: str) -> None:
         self.waiting_with_ephemeral_volumes.discard(key)
-        self._cluster = self._cluster.without_waiting(key)
+        self._cluster = self._cluster.without_pending_pod(key)
 
 
 def _has_ephemeral_volume(pod: PodView) -> bool:

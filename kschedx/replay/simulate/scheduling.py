@@ -64,11 +64,12 @@ def run(world: World) -> bool:
             live = _pending_pod(world, entry)
             if live is not None:
                 _apply_decision(world, decisions[live.key], entry, live)
-            elif entry.key in world.cache.waiting:  # a new pod that has spec.nodeName already
+            elif entry.key in world.cache.pending_pods:  # a new pod that has spec.nodeName already
                 _start_on_named_node(world, world.store.pods[entry.key])
         # Controllers may replace the victims and update their budgets before the next attempt.
         preempts = any(
-            decision.preemption and decision.preemption.nominated for decision in decisions.values()
+            decision.preemption and decision.preemption.nominatable_nodes
+            for decision in decisions.values()
         )
         if preempts and world.keeps_first_order and world.queue.peek() and world.choose(2):
             break
@@ -77,13 +78,13 @@ def run(world: World) -> bool:
 
 def _decide(world: World, pod: PodView) -> Decision:
     """Return the decision for one pod, reusing that of an earlier order of events if possible."""
-    return world.shared(pod.key, lambda: world.decisions.decide(pod, world.cluster))
+    return world.cached_across_runs(pod.key, lambda: world.decisions.decide(pod, world.cluster))
 
 
 def _decide_together(world: World, pods: Sequence[PodView]) -> Mapping[str, Decision]:
     """Return the decisions for pods that are tried together, by pod key. See also `_decide`."""
     keys = tuple([pod.key for pod in pods])
-    return world.shared(keys, lambda: world.decisions.session(pods, world.cluster))
+    return world.cached_across_runs(keys, lambda: world.decisions.session(pods, world.cluster))
 
 
 def _plugins_if_skippable(
@@ -105,7 +106,7 @@ def _plugins_if_skippable(
         decision = _decide(world, pod)
         if decision.unknown_reason or _changes_something(decision):
             return None
-        known[key] = decision.rejected_by
+        known[key] = decision.rejecting_plugins
     return known[key]
 
 
@@ -179,7 +180,7 @@ def _choose_by_backoff(world: World, entry: QueuedPod) -> QueuedPod:
         key=lambda queued: (group_of(queued) is not None, -queued_by_group[group_of(queued)])
     )
     options = (entry, *competitors)
-    winner = options[world.choices.decide(Race.BACKOFF_DECIDES, len(options))]
+    winner = options[world.choices.decide_race(Race.BACKOFF_DECIDES, len(options))]
     return entry if winner is entry else world.queue.swap(entry, winner)
 
 
@@ -192,7 +193,7 @@ def _are_alike(one: QueuedPod, other: QueuedPod) -> bool:
 
 def _changes_something(decision: Decision) -> bool:
     """Whether the decision binds a pod or involves preemption, and so can affect other pods."""
-    return bool(decision.winners) or decision.preemption is not None
+    return bool(decision.best_nodes) or decision.preemption is not None
 
 
 def _pending_pod(world: World, entry: QueuedPod) -> LivePod | None:
@@ -202,9 +203,9 @@ def _pending_pod(world: World, entry: QueuedPod) -> LivePod | None:
 
 
 def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: LivePod) -> None:
-    if decision.winners:
-        node = _pick_node(world, live, decision.winners)
-        bind(world, live, node, tied=len(decision.winners) > 1)
+    if decision.best_nodes:
+        node = _pick_node(world, live, decision.best_nodes)
+        bind(world, live, node, tied=len(decision.best_nodes) > 1)
         return
     if decision.unknown_reason:
         world.not_checked[live.key] = decision.unknown_reason
@@ -214,11 +215,11 @@ def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: Li
             return
     has_preempted_before = bool(world.evictions)
     live = _apply_preemption(world, live, decision.preemption)
-    if has_preempted_before and decision.preemption and world.choices.lags():
+    if has_preempted_before and decision.preemption and world.choices.decide_if_late():
         # The pod is tried again before the scheduler's cache shows that its victims terminate.
         live = _apply_preemption(world, live, decision.preemption)
     record_failure(world, live, decision)
-    world.queue.fail(entry, live.view, decision.rejected_by or _REJECTED_BY_ERROR, world.now)
+    world.queue.fail(entry, live.view, decision.rejecting_plugins or _REJECTED_BY_ERROR, world.now)
 
 
 def _start_on_named_node(world: World, live: LivePod) -> None:
@@ -237,7 +238,9 @@ def bind(world: World, live: LivePod, node: str, *, tied: bool = False) -> None:
 def record_failure(world: World, live: LivePod, decision: Decision) -> None:
     """Record a failed attempt, if the pod belongs to a workload under test."""
     if world.store.workload_of(live) in world.watched:
-        world.record("unschedulable", live, causes=decision.causes, nodes=decision.node_count)
+        world.record_event(
+            "unschedulable", live, causes=decision.node_count_by_cause, nodes=decision.node_count
+        )
         world.last_failures[live.key] = world.events[-1]
 
 
@@ -265,28 +268,32 @@ def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None
     """
     if preemption is None or not preemption.enabled or not preemption.eligible:
         return live
-    if not preemption.nominated:  # evictions help on no node; "" clears the pod's nomination
+    if (
+        not preemption.nominatable_nodes
+    ):  # evictions help on no node; "" clears the pod's nomination
         return live if preemption.stays_nominated else world.nominate(live, "")
-    # `nominated` has all nodes that are equally good for the preemption.
-    node = preemption.nominated[world.choose(len(preemption.nominated))]
+    # `nominatable_nodes` has all nodes that are equally good for the preemption.
+    node = preemption.nominatable_nodes[world.choose(len(preemption.nominatable_nodes))]
     candidate = preemption.candidates[node]
     victim_keys = tuple(victim.key for victim in candidate.victims)
     # A victim that terminates already loses nothing, and one that is starting serves no budget.
     stopped = [pod for pod in map(world.store.pods.get, victim_keys) if pod and not pod.terminating]
     serving = (pod for pod in stopped if pod.ready or world.initial.has_pod_on_node(pod))
-    budgets = sorted({key for pod in serving for key in candidate.violated.get(pod.key, ())})
-    equally_good = (preemption.candidates[name] for name in preemption.nominated)
+    budgets = sorted(
+        {key for pod in serving for key in candidate.violated_budgets_by_victim.get(pod.key, ())}
+    )
+    equally_good = (preemption.candidates[name] for name in preemption.nominatable_nodes)
     possible_victims = {
-        pod.key for option in equally_good for pod in (*option.victims, *option.equivalent_pods)
+        pod.key for option in equally_good for pod in (*option.victims, *option.alternative_victims)
     }
-    world.record(
+    world.record_event(
         "preempts",
         live,
         node,
         victims=victim_keys,
         stops=tuple(stopped),
         equals=frozenset(possible_victims),
-        violations=candidate.violations,
+        violations=candidate.budget_violation_count,
         budgets=tuple(budgets),
     )
     world.evictions[live.key, live.uid, node] += 1
@@ -308,13 +315,17 @@ def why_pending(world: World, live: LivePod) -> str:
     """
     if event := world.last_failures.get(live.key):
         return format_rejection(event.facts["causes"], event.facts["nodes"])
-    hold_reason = world.scheduler.hold_verdict(live.view, world.cluster)
+    hold_reason = world.scheduler.pre_enqueue_rejection(live.view, world.cluster)
     if hold_reason is not None and hold_reason.causes:
         return hold_reason.causes[0].sentence()
     if not world.scheduler.serves(live.view):
         return NOT_TRIED
     decision = world.decisions.session([live.view], world.cluster)[live.key]
-    return format_rejection(decision.causes, decision.node_count) if decision.causes else NOT_TRIED
+    return (
+        format_rejection(decision.node_count_by_cause, decision.node_count)
+        if decision.node_count_by_cause
+        else NOT_TRIED
+    )
 
 
 def bind_claims(world: World, pod: PodView, node: str) -> None:

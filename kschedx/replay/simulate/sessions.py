@@ -70,7 +70,7 @@ class Sessions:
         world = self._world
         return [
             world.store.pods[key]
-            for key, view in world.cache.waiting.items()
+            for key, view in world.cache.pending_pods.items()
             if self._scheduler.serves(view)
             and key in world.store.pods
             and not world.is_held_back(world.store.pods[key])
@@ -111,11 +111,11 @@ class Sessions:
         for live in waiting:
             attempt = attempts[live.key]
             decision = decision_of(attempt)
-            # `may_reject` names what is not modelled, and could keep the pod Pending.
-            unknown_reason = decision.unknown_reason or ", ".join(attempt.may_reject)
+            # `unmodelled_filters` names what is not modelled, and could keep the pod Pending.
+            unknown_reason = decision.unknown_reason or ", ".join(attempt.unmodelled_filters)
             if unknown_reason and self._is_under_test(live):
                 world.not_checked[live.key] = unknown_reason
-            if not decision.winners:
+            if not decision.best_nodes:
                 record_failure(world, live, decision)
         # A session has one batch of bindings and evictions, which its attempts share.
         batch = next(

@@ -91,7 +91,7 @@ def reconcile(world: World) -> bool:
     synced = 0
     while world.dirty and world.settled and not world.stopped_because:
         owner = world.dirty.pop_first()
-        if world.choices.lags():
+        if world.choices.decide_if_late():
             world.event_queue.add(world.now + _LAG_SECONDS, RESYNC, owner)
             continue
         charge_work(Units.CONTROLLER_SYNCED)
@@ -125,8 +125,12 @@ class Simulation:
         """
         world = self.world
         waiting = sorted(
-            (view for key, view in world.cache.waiting.items() if key not in world.queued_later),
-            key=lambda view: (-view.priority, world.store.pods[view.key].created, view.key),
+            (
+                view
+                for key, view in world.cache.pending_pods.items()
+                if key not in world.queued_later
+            ),
+            key=lambda view: (-view.priority, world.store.pods[view.key].created_at, view.key),
         )
         # The order by age is kept only if the caller asks for it, and puts no pods last.
         if is_late is not None or not world.keeps_first_order:
@@ -174,11 +178,13 @@ class Simulation:
             calendar = world.initial.calendar
             deadline = calendar.seconds_from_start(live.pod.metadata.deletion_timestamp)
             # Only a snapshot that records when it was taken can show that a pod is overdue.
-            is_overdue = deadline is not None and calendar.known and deadline < -OVERDUE_SECONDS
+            is_overdue = (
+                deadline is not None and calendar.has_known_start and deadline < -OVERDUE_SECONDS
+            )
             if live.pod.blocking_finalizers or is_overdue:
-                world.store.pods.put(replace(live, stuck=True))
+                world.store.pods.put(replace(live, cannot_start_or_stop=True))
             elif live.terminal:  # its containers have stopped already
-                world.event_queue.add(timing.gone_seconds, GONE, live.key, live.uid)
+                world.event_queue.add(timing.removal_seconds, GONE, live.key, live.uid)
             else:
                 world.event_queue.add(timing.seconds_to_stop(live.pod), STOPPED, live.key, live.uid)
         elif live.active and not kubelet.stays_unready(world, live):
@@ -199,18 +205,18 @@ class Simulation:
         world.last_change = world.now
 
     def wait(self) -> None:
-        """Advance the clock until the cluster has been unchanged for `Timing.still_seconds`.
+        """Advance the clock until the cluster has been unchanged for `Timing.idle_limit_seconds`.
 
-        Do nothing if `Timing.still_seconds` is not set.
+        Do nothing if `Timing.idle_limit_seconds` is not set.
         """
         world = self.world
-        if world.timing.still_seconds is not None:
-            world.now = max(world.now, world.last_change + world.timing.still_seconds)
+        if world.timing.idle_limit_seconds is not None:
+            world.now = max(world.now, world.last_change + world.timing.idle_limit_seconds)
 
     def run(self, until: Callable[[], bool] | None = None) -> None:
-        """Run until nothing is left to do, or nothing has changed for `Timing.still_seconds`.
+        """Run until nothing is left to do, or nothing has changed for `Timing.idle_limit_seconds`.
 
-        With `until`, stop as soon as it returns True, and ignore `Timing.still_seconds`.
+        With `until`, stop as soon as it returns True, and ignore `Timing.idle_limit_seconds`.
         """
         self._run_events(until)
         _doubt_resizes(self.world)
@@ -253,7 +259,7 @@ class Simulation:
     def _next_event_at(self, *, ignore_idle_limit: bool) -> Seconds | None:
         """Return the time of the next event, scheduling retry or session; None to end the run.
 
-        The run also ends if the cluster would be unchanged for more than `Timing.still_seconds` by
+        The run also ends if the cluster would be unchanged for more than `Timing.idle_limit_seconds` by
         then, unless `ignore_idle_limit` is set.
         """
         world = self.world
@@ -263,7 +269,7 @@ class Simulation:
         if not due_times:
             return None
         next_time = max(min(due_times), world.now)
-        idle_limit = None if ignore_idle_limit else world.timing.still_seconds
+        idle_limit = None if ignore_idle_limit else world.timing.idle_limit_seconds
         if idle_limit is not None and next_time > world.last_change + idle_limit:
             return None
         return next_time
@@ -273,7 +279,7 @@ class Simulation:
         world = self.world
         if first.code != GONE:
             # The order in which pods stop matters only if a Pending pod can take their room.
-            return first.code == STOPPED and bool(world.cache.waiting) and world.choose(2) == 1
+            return first.code == STOPPED and bool(world.cache.pending_pods) and world.choose(2) == 1
         # The order of removals matters for numbered pods, as each is recreated once it is gone.
         first_pod = world.store.pods.get(first.subject)
         second_pod = world.store.pods.get(second.subject)

@@ -6,7 +6,7 @@ stops the pod in the simulation. With an uncertain one, the pod starts, and the 
 a doubt that the answer can mention. An unchanged template is checked too, unless one of its pods
 has really started: a refused or Pending pod may hide a missing ConfigMap.
 
-A snapshot's `rewritten` has the Secrets and ConfigMaps that the simulated change writes. Its
+A snapshot's `written_configs` has the Secrets and ConfigMaps that the simulated change writes. Its
 `may_gain_objects` has the namespaces in which a new Job or operator may create further ones.
 """
 
@@ -96,7 +96,7 @@ class StartChecks:
         # A stored template raises no doubt, unless the objects that it refers to have changed, or
         # the keys of those objects were read (--read-keys).
         is_as_before = history is not None and not (
-            cluster.read_keys or self.required_objects_changed(cluster)
+            cluster.config_data_keys or self.required_objects_changed(cluster)
         )
         if is_as_before and is_proven:
             return None
@@ -114,7 +114,7 @@ class StartChecks:
             *images,
         )
         for obstacle in self._cached_obstacles(template_key, check):
-            if is_proven and stored is not original and not obstacle.need:
+            if is_proven and stored is not original and not obstacle.need_kind:
                 continue  # the pods of that earlier revision run with these settings
             # A CI pipeline may still fill in the image and the references of a draft. Such a
             # placeholder is only a doubt, so that it does not hide what goes wrong afterwards.
@@ -153,7 +153,7 @@ class StartChecks:
 
     def required_objects_changed(self, cluster: Snapshot) -> bool:
         """Return whether the simulated change has written objects that pods may need to start."""
-        if cluster.rewritten:
+        if cluster.written_configs:
             return True
         return _required_objects_may_differ(self._initial.snapshot, cluster)
 
@@ -174,7 +174,7 @@ class StartChecks:
         if START_ANNOTATION in annotations or REQUIRES_ANNOTATION in annotations:
             return live.pod
         original = self._initial.store.workloads.get(_workload_or_pod(live, self._store))
-        return original or self._store.source_of(live)
+        return original or self._store.workload_or_pod_of(live)
 
 
 def _workload_or_pod(live: LivePod, store: ObjectStore) -> Owner:
@@ -185,7 +185,7 @@ def _workload_or_pod(live: LivePod, store: ObjectStore) -> Owner:
 def _required_objects_may_differ(before: Snapshot, after: Snapshot) -> bool:
     """Return whether two snapshots may differ in their ConfigMaps, Secrets or ServiceAccounts."""
     return (
-        before.rewritten != after.rewritten
+        before.written_configs != after.written_configs
         or before.may_gain_objects != after.may_gain_objects
         or before.objects.get(ServiceAccount) is not after.objects.get(ServiceAccount)
     )

@@ -61,7 +61,7 @@ def _count_nodes_with_role(world: World, has_role: Callable[[Node], bool]) -> tu
     # The cluster answered when it was read, so etcd had a majority. If the working nodes were no
     # majority of all nodes with the role, the dead nodes cannot have been members any more.
     members = len(at_start) if 2 * working_at_start > len(at_start) else working_at_start
-    working_now = sum(not world.is_dead(name) for name in current)
+    working_now = sum(not world.is_node_dead(name) for name in current)
     return working_now, members
 
 

@@ -62,7 +62,7 @@ class ObjectStore:
             self.daemon_sets += (owner,)
         self.workloads[owner] = item
         self._top_owner_cache.clear()
-        if item.members:
+        if item.direct_pod_owners:
             self.adopt(item, stateful_sets=False)
 
     def remove_workload(self, owner: Owner) -> None:
@@ -87,7 +87,7 @@ class ObjectStore:
         owner = Owner.of(item)
         referenced = {
             Owner(kind_name(reference.api_version, reference.kind), item.namespace, reference.name)
-            for reference in item.members
+            for reference in item.direct_pod_owners
         }
         members = referenced - {owner}  # some custom resources own their pods directly
         self._replica_sets[owner] = tuple(sorted(members))
@@ -111,7 +111,7 @@ class ObjectStore:
         parent = self.owner_of(owner)
         stored = self.workloads.get(parent) if parent is not None else None
         # An operator's workload is the parent only of what `adopt` has put into `_parents`.
-        return parent if stored is not None and not stored.members else None
+        return parent if stored is not None and not stored.direct_pod_owners else None
 
     def replica_sets_of(self, owner: Owner) -> tuple[Owner, ...]:
         """Return the ReplicaSets that an owner controls, even if the owner is not stored.
@@ -138,7 +138,7 @@ class ObjectStore:
         """Return the pod's topmost workload, such as a Deployment; None if it has no controller."""
         return None if live.owner is None else self.top_owner(live.owner)
 
-    def source_of(self, live: LivePod) -> Object:
+    def workload_or_pod_of(self, live: LivePod) -> Object:
         """Return the pod's topmost workload, or the pod itself if none is stored."""
         owner = self.workload_of(live)
         return self.workloads.get(owner, live.pod) if owner else live.pod
@@ -165,7 +165,7 @@ class ObjectStore:
         """Return the direct controllers of a workload's pods, such as its ReplicaSets."""
         kind = WORKLOADS_BY_NAME.get(owner.kind)  # the workload itself may not be stored
         stored = self.workloads.get(owner)
-        if stored is not None and stored.members:
+        if stored is not None and stored.direct_pod_owners:
             return sorted(self.with_replica_sets(owner))
         if kind is not None and kind.uses_replica_sets:
             return sorted(self.replica_sets_of(owner))

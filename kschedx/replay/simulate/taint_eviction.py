@@ -53,7 +53,7 @@ def _evict(world: World, planned_pod: LivePod, waited_seconds: int) -> None:
     is_still_tolerated = seconds is None or seconds > waited_seconds
     if is_still_tolerated and not live.terminating:
         return
-    is_node_dead = world.is_dead(live.node)
+    is_node_dead = world.is_node_dead(live.node)
     disruption = None if is_node_dead else Disruption.TAINTED  # a dead node's pod is lost already
     world.delete(live.key, why=Deleted.BY_TAINT.of(live.node), by=disruption)
 
@@ -64,7 +64,7 @@ def _evict(world: World, planned_pod: LivePod, waited_seconds: int) -> None:
     if is_node_dead and is_out_of_service and live.key in world.store.pods:
         if workload := world.store.workload_of(live):
             world.watched.add(workload)
-        world.remove(live.key)
+        world.remove_pod(live.key)
 
 
 def _tolerated_seconds(live: LivePod, node: Node) -> int | None:

@@ -34,9 +34,9 @@ def possible_nodes(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> 
     attempt = scheduler.attempt(pod, cluster, every_rule=True, dry_runs=False)
     # The nodes of a group have the same kinds of causes (reasons against the pod), so one example
     # decides for all of them. `group.causes` is keyed by node name.
-    for group in attempt.grouped.alike:
-        if all(cause.outcome is FilterResult.NOT_CHECKED for cause in group.example.causes):
-            yield from group.causes
+    for group in attempt.grouped_traces.alike:
+        if all(cause.outcome is FilterResult.NOT_CHECKED for cause in group.first_trace.causes):
+            yield from group.causes_by_node
 
 
 def with_lenient_scheduler(plane: ControlPlane) -> ControlPlane:

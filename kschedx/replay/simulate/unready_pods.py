@@ -97,8 +97,10 @@ class UnreadyPods:
             container.restart_count for container in status.container_statuses
         )
         # The pod's time on its node may be unknown, or only a lower bound.
-        may_be_new = (progress.seconds or 0) < RETRY_SECONDS
-        is_surely_new = may_be_new and progress.is_time_exact and progress.seconds is not None
+        may_be_new = (progress.seconds_on_node or 0) < RETRY_SECONDS
+        is_surely_new = (
+            may_be_new and progress.is_time_exact and progress.seconds_on_node is not None
+        )
         if progress.error is not None and progress.error.reason in IMAGE_ERRORS:
             container = progress.container
             images = {container.image} if container else _images(live.pod.spec)
@@ -139,13 +141,15 @@ class UnreadyPods:
         """Return the failing pods of a workload, unless their nodes are at fault."""
         return self._by_workload.get(workload, [])
 
-    def supplied_in(self, cluster: Snapshot) -> list[LivePod]:
+    def pods_unblocked_in(self, cluster: Snapshot) -> list[LivePod]:
         """Return the failing pods that wait for an object or key which a change has written."""
         supplied = []
         for key, missing in self._missing_objects.items():
             live = self.failing.get(key)
-            written = live and cluster.contents_of(missing.kind, live.pod.namespace, missing.name)
-            has_key = written and (not missing.key or written.keys.get(missing.key))
+            written = live and cluster.written_config(
+                missing.kind, live.pod.namespace, missing.name
+            )
+            has_key = written and (not missing.key or written.presence_by_key.get(missing.key))
             if live and written and written.exists and has_key:
                 supplied.append(live)
         return supplied
@@ -157,7 +161,7 @@ class UnreadyPods:
         """
         pods = [live.pod for live in self.failing_pods_of(workload)]
         return any(
-            self._cluster.calendar.known
+            self._cluster.calendar.has_known_start
             or any(condition.last_transition_time for condition in pod.status.conditions)
             or any(status.restart_count for status in pod.status.container_statuses)
             for pod in pods
@@ -170,7 +174,7 @@ class UnreadyPods:
         """
         revision = live.owner, live.revision
         return revision in self._long_broken and not any(
-            (old.owner, old.revision) == revision for old in self.supplied_in(cluster)
+            (old.owner, old.revision) == revision for old in self.pods_unblocked_in(cluster)
         )
 
     def inherits_fault(self, live: LivePod, store: ObjectStore, cluster: Snapshot) -> bool:
@@ -179,7 +183,7 @@ class UnreadyPods:
         `store` has the pods at this moment of the simulation, and `cluster` the other objects.
         """
         revision = live.owner, live.revision
-        supplied = self.supplied_in(cluster)
+        supplied = self.pods_unblocked_in(cluster)
         failing = [
             old
             for old in self.failing_pods_of(store.workload_of(live))

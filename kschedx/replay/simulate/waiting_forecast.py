@@ -42,15 +42,15 @@ class WaitingForecast(Record):
     outcome: Outcome
     recovers: bool
     """Whether all its pods become Ready in each simulated order, at no other workload's cost."""
-    stopping: tuple[str, ...]
+    stopping_pod_keys: tuple[str, ...]
     """The keys of the stopping pods that it waits for."""
-    starting: tuple[str, ...]
+    starting_pod_keys: tuple[str, ...]
     """The keys of the starting pods that it waits for; empty if it waits for `stopping` ones."""
     is_rollout: bool
     """Whether the workload has pods of an older revision, which may be stopping."""
     has_working_pod: bool
     """Whether a pod has shown that the current template works, by being Ready."""
-    seconds: int | None
+    seconds_until_ready: int | None
     """The time until its last pod is Ready; None if that is not known."""
 
 
@@ -79,7 +79,9 @@ def forecast_waiting(experiment: Experiment, *, is_retry_due: bool) -> WaitingFo
     if any(live in updated or not has_working_pod for live in failing):
         return None
     events = [event for event in world.events if workload_of_event(event) == owner]
-    if not is_retry_due and any(event.at == 0 and event.code in _ACTIONS for event in events):
+    if not is_retry_due and any(
+        event.at_seconds == 0 and event.code in _ACTIONS for event in events
+    ):
         return None  # The real cluster could have done that too, so something unknown holds it up.
     # Other orders can only make the outcome worse, so they matter only if the first one succeeds.
     outcome = experiment.outcome(WantedOutcome.WITHOUT_VICTIMS)
@@ -104,7 +106,9 @@ def forecast_waiting(experiment: Experiment, *, is_retry_due: bool) -> WaitingFo
         is_rollout=len(updated) < len(pods),
         has_working_pod=has_working_pod,
         # The length of a pause for a person or an analysis is not known.
-        seconds=_seconds_to_end(result, owner) if recovers and not outcome.assumptions else None,
+        seconds_until_ready=_seconds_to_end(result, owner)
+        if recovers and not outcome.assumptions
+        else None,
     )
 
 
@@ -132,13 +136,13 @@ def _is_overdue(live: LivePod, before: InitialState) -> bool:
 def _is_stuck(live: LivePod, before: InitialState) -> bool:
     """Return whether the pod is on a dead node, or is being deleted and may never go away."""
     is_held = live.terminating and bool(live.pod.blocking_finalizers)
-    return live.stuck or is_held or _is_overdue(live, before)
+    return live.cannot_start_or_stop or is_held or _is_overdue(live, before)
 
 
 def _is_failing(live: LivePod, before: InitialState) -> bool:
     """Return whether the pod crashes or does not start, so that its successors may fail too."""
     if not live.terminating:
-        return live.key in before.unready.failing
+        return live.key in before.unready_pods.failing
     if live.ready or not live.node:
         return False
     # It is normal that a stopping pod is not Ready, so only an error counts.
@@ -172,7 +176,7 @@ def _awaited_pods(
 
     Its own `pods` are the likelier reason, so the `others` count only if none of them moves.
     """
-    if any(event.code == "quota" and event.at == 0 for event in events):
+    if any(event.code == "quota" and event.at_seconds == 0 for event in events):
         namespace = events[0].pod.pod.namespace
         others = [live for live in others if live.pod.namespace == namespace]
     else:
@@ -198,7 +202,7 @@ def _ends_with_all_pods_ready(outcome: Outcome, world: World, owner: Owner) -> b
         for rival, refusal in world.blocked.reasons.items()
         if world.store.top_owner(rival) != owner
     )
-    return 0 < outcome.wanted == ready and not (has_rival or outcome.stuck_neighbours)
+    return 0 < outcome.wanted == ready and not (has_rival or outcome.other_stuck_rollouts)
 
 
 def _seconds_to_end(result: Result, owner: Owner) -> int | None:
@@ -210,4 +214,4 @@ def _seconds_to_end(result: Result, owner: Owner) -> int | None:
         return None
     events = [event for event in world.events if workload_of_event(event) == owner]
     ends = [event for event in events if event.code == "ready"] or events
-    return round(ends[-1].at) if ends else None
+    return round(ends[-1].at_seconds) if ends else None

@@ -112,7 +112,7 @@ class WebhookEndpoints:
 
 def _refusal_by(name: str) -> EndpointRefusal:
     """Return the refusal by the webhook with this name."""
-    return EndpointRefusal(WEBHOOK_FAILS, CannotStart.WEBHOOK_STOPPED.of(name), name=name)
+    return EndpointRefusal(WEBHOOK_FAILS, CannotStart.WEBHOOK_STOPPED.of(name), object_name=name)
 
 
 def _can_serve(live: LivePod) -> bool:

@@ -164,7 +164,7 @@ class World(WorldState):
         If the scheduler would not try the pod, for example because of scheduling gates, the pod is
         marked as held.
         """
-        hold = self.scheduler.hold_verdict(live.view, self.cluster)
+        hold = self.scheduler.pre_enqueue_rejection(live.view, self.cluster)
         has_batch_scheduler = live.pod.spec.scheduler_name in self.batch_schedulers
         # `hold` says why this scheduler does not try the pod. The pod of a batch scheduler, such as
         # Volcano, is held here too, but that scheduler is simulated separately.
@@ -183,7 +183,9 @@ class World(WorldState):
                 return refusal
         return None
 
-    def create(self, pod: Pod, owner: Owner | None, refusal: CreationRefusal | None = None) -> bool:
+    def create_pod(
+        self, pod: Pod, owner: Owner | None, refusal: CreationRefusal | None = None
+    ) -> bool:
         """Create a pod for the controller `owner`, and add it to the scheduling queue.
 
         Return False if the pod's name is taken, or if the API server refuses the pod. `refusal` is
@@ -200,7 +202,7 @@ class World(WorldState):
         if refusal is not None:
             if owner is not None and self.blocked.record_refusal(owner, refusal):
                 code = "quota" if isinstance(refusal, QuotaRefusal) else "not-created"
-                self.record(code, live, sentence=refusal.message, refusal=refusal)
+                self.record_event(code, live, sentence=refusal.message, refusal=refusal)
             if owner is not None:
                 # The refusal ends the creation of pods, so none are left over to be counted.
                 self.unsimulated_pods[owner] = 0
@@ -210,7 +212,7 @@ class World(WorldState):
             self.set_objects(device_claims)
         self.store.pods.put(live)
         self.notify_pod_changed(live)
-        self.record("created", live)
+        self.record_event("created", live)
         self.cache.put_waiting(view)
         self.enqueue(live)
         if owner is not None and self.scheduler_waits_for == owner:
@@ -221,8 +223,8 @@ class World(WorldState):
     def create_bare_pod(self, arriving: Pod) -> None:
         """Create a copy of an existing pod, without a controller."""
         pod = self.admission.admit_pod(arriving, is_copy=True)
-        if self.create(pod, None):
-            self.record("arrived", self.store.pods[pod.key])
+        if self.create_pod(pod, None):
+            self.record_event("arrived", self.store.pods[pod.key])
 
     def delete(
         self,
@@ -241,9 +243,9 @@ class World(WorldState):
         live = self.store.pods.get(key)
         if live is None or live.terminating:
             return
-        self.record("deleted", live, why=why, by=by)
+        self.record_event("deleted", live, why=why, by=by)
         if not live.node or live.terminal or grace_seconds == 0:
-            self.remove(key)
+            self.remove_pod(key)
             return
         pod = live.pod
         if grace_seconds is not None:
@@ -255,7 +257,7 @@ class World(WorldState):
             conditions = (*pod.status.conditions, condition)
             pod = replace(pod, status=replace(pod.status, conditions=conditions))
         live = self.update_pod(live, pod)
-        if self.is_dead(live.node):
+        if self.is_node_dead(live.node):
             # No kubelet will stop the pod. But a quota ignores a pod that is stuck Terminating.
             self._retry_blocked_controllers(live)
         else:
@@ -265,7 +267,7 @@ class World(WorldState):
             self.event_queue.add(self.now + seconds, STOPPED, key, live.uid)
         self.notify_pod_changed(live)
 
-    def remove(self, key: str, *, with_node: bool = False) -> None:
+    def remove_pod(self, key: str, *, with_node: bool = False) -> None:
         """Remove the pod object, and release its volumes, devices and room.
 
         A pod with a finalizer stays, unless `with_node` says that it is removed along with its
@@ -274,7 +276,9 @@ class World(WorldState):
         live = self.store.pods[key]
         if live.pod.blocking_finalizers and not with_node:
             return
-        self.record("gone", live, by=Disruption.NODE_LOST if with_node and live.active else None)
+        self.record_event(
+            "gone", live, by=Disruption.NODE_LOST if with_node and live.active else None
+        )
         self.store.pods.remove(key)
         self.queue.remove(key)
         self._detach(live)
@@ -312,7 +316,7 @@ class World(WorldState):
     def update_in_place(self, live: LivePod, pod: Pod, *, restarts: bool) -> LivePod:
         """Update a pod that keeps its node. If its containers restart, it is no longer Ready."""
         live = self.update_pod(live, pod, ready_since=None if restarts else live.ready_since)
-        self.record("updated-in-place", live)
+        self.record_event("updated-in-place", live)
         self.notify_pod_changed(live)
         return live
 
@@ -332,9 +336,9 @@ class World(WorldState):
         self.queue.remove(live.key)
         self.policy.on_assumed(self, bound)
         if tied:
-            self.record("bound", bound, tied=True)
+            self.record_event("bound", bound, tied=True)
         else:
-            self.record("bound", bound)
+            self.record_event("bound", bound)
         self.notify_pod_changed(live)
         # A bound pod can help pending pods too, such as those with an affinity to it.
         self._requeue(PodEvent(PodChangeKind.ADDED, view))
@@ -354,13 +358,13 @@ class World(WorldState):
         stays_unready = self.never_ready(live) or (
             self.recovery is Recovery.NONE
             and self.store.workload_of(live) in self.watched
-            and self.initial.unready.inherits_fault(live, self.store, self.snapshot)
+            and self.initial.unready_pods.inherits_fault(live, self.store, self.snapshot)
         )
         ready_since = None if stays_unready else self.now
         status = replace(live.pod.status, phase="Running", start_time=self.timestamp())
         live = self.update_pod(live, replace(live.pod, status=status), ready_since=ready_since)
         self.notify_pod_changed(live)
-        self.record("ready" if live.ready else "not-ready", live)
+        self.record_event("ready" if live.ready else "not-ready", live)
         if not self.syncs_ready_daemons and live.owner and is_one_per_node(live.pod):
             self.dirty.pop(live.owner, None)  # cancel the DaemonSet's sync that was just queued
         # If the pod serves a webhook, the controllers that were refused may now succeed.
@@ -405,7 +409,7 @@ class World(WorldState):
         for owner, retry_at in self.blocked.plan_retries(live.pod.namespace, self.now, self.choose):
             self.event_queue.add(retry_at, RESYNC, owner)
             if retry_at - self.now >= MIN_REPORTED_BACKOFF_SECONDS:
-                self.record("backoff", live, until=retry_at)
+                self.record_event("backoff", live, until=retry_at)
 
     # Races, and retries of pending pods
 
@@ -422,11 +426,11 @@ class World(WorldState):
         `owner` is under test and is of one of the `RACING_KINDS`.
         """
         is_simulated = owner is not None and owner.kind in RACING_KINDS and owner in self.watched
-        return is_simulated and self.choices.decide(race) == 1
+        return is_simulated and self.choices.decide_race(race) == 1
 
     def _requeue(self, event: PodEvent) -> tuple[PodView, ...]:
         """Requeue the pending pods that an event may help, and return them."""
-        woken = self.queue.move(event, self.now)
+        woken = self.queue.requeue_for_event(event, self.now)
         if woken and self.has_races:
             self._let_new_pods_overtake(woken)
         return woken
@@ -443,7 +447,7 @@ class World(WorldState):
         # The race first comes up when a new pod is waiting. From then on, it is decided each time.
         owners: Iterable[Owner | None] = self.watched
         if race not in self.choices.races:
-            waiting = filter(None, map(pods.get, self.cache.waiting))
+            waiting = filter(None, map(pods.get, self.cache.pending_pods))
             owners = (live.owner for live in waiting if not self.initial.has_pod(live))
         if any(self.race_happens(race, owner) for owner in owners):
             for view in old_pods:
@@ -453,7 +457,7 @@ class World(WorldState):
         """Tell the scheduling queue that a pod has left its node, so that it retries others."""
         woken = self._requeue(PodEvent(PodChangeKind.DELETED, live.view))
         if woken:
-            self.record("woken", live, pods=len(woken))
+            self.record_event("woken", live, pods=len(woken))
         # Kubernetes leaves open what comes first. An idle scheduler tries the pending pods at once.
         # A busy one gets to them only after the controller has created the pod's replacement.
         replacement_may_come_first = (

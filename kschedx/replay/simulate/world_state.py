@@ -110,7 +110,7 @@ class WorldState:
         When events can happen in several orders, the simulation tries the other orders only for
         these workloads.
         """
-        self.subjects: set[Owner] = set()
+        self.target_workloads: set[Owner] = set()
         """The workloads that are changed on purpose. A simulated script adds those it writes."""
         self.controllers: dict[Owner, object] = {}
         """The controller of each workload, which `controller_of` creates on first use."""
@@ -201,12 +201,12 @@ class WorldState:
         """The nodes that an `undecided` pod takes if it may fit. By default it stays Pending."""
         self.syncs_ready_daemons = True
         """Whether a DaemonSet is synced again when one of its pods becomes Ready."""
-        self.keeps_waiting = False
+        self.outside_waits_never_end = False
         """Whether a controller keeps waiting for something that is not simulated, such as a hook.
 
         By default, such a wait (`Controller.outside_wait`) ends at once.
         """
-        self.arrivals: dict[str, Pod] = {}
+        self.extra_pods_by_trigger: dict[str, Pod] = {}
         """Extra pods to create, each keyed by the pod that triggers it.
 
         For example, {"prod/db-0": pod} creates `pod` when db-0 stops.
@@ -255,7 +255,7 @@ class WorldState:
         """
         return self.initial.budgets
 
-    def shared(self, subject: Hashable, compute: Callable[[], T]) -> T:
+    def cached_across_runs(self, subject: Hashable, compute: Callable[[], T]) -> T:
         """Return `compute()`, or reuse its result from an earlier simulation of the same change.
 
         A change is simulated in several orders of events, which are identical up to their first
@@ -263,7 +263,7 @@ class WorldState:
         """
         return self.choices.results.get((subject, self.now), compute, self.cache.node_count)
 
-    def is_dead(self, name: str) -> bool:
+    def is_node_dead(self, name: str) -> bool:
         """Whether the kubelet of the node `name` does nothing.
 
         A new node works even if it has the name of a node that was dead at the start.
@@ -275,14 +275,14 @@ class WorldState:
         """Return the simulated time as a Kubernetes timestamp."""
         return self.initial.calendar.timestamp(self.now)
 
-    def record(self, code: str, live: LivePod, node: str = "", **facts: Any) -> None:
+    def record_event(self, code: str, live: LivePod, node: str = "", **facts: Any) -> None:
         """Record an event about a pod. `node` defaults to the pod's own node."""
         workload = self.store.workload_of(live)
         self.events.append(
             SimulationEvent(self.now, code, live, node or live.node, workload, facts)
         )
 
-    def doubt(self, live: LivePod, why: str) -> None:
+    def record_start_doubt(self, live: LivePod, why: str) -> None:
         """Note why a pod that starts in the simulation may never start in the real cluster.
 
         If the pod belongs to a workload under test, the result of the simulation becomes unknown.

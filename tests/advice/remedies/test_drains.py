@@ -39,7 +39,7 @@ def test_a_remedy_that_was_tried_in_vain_is_no_step_of_a_fix():
     assert "Honor" in failing.message
     # With one node, the restart would leave a pod Pending. With two, api needs no restart.
     assert found[1].action.startswith("Add 2 nodes")
-    assert all(fix.solves_problem and not any(fix.losses()) for fix in found)
+    assert all(fix.solves_problem and not any(fix.count_losses()) for fix in found)
     assert not any("default/api" in fix.action for fix in found)
 
 

@@ -33,7 +33,7 @@ def fixes(*objects: Object, minor: int = 35) -> tuple[list[str], list[str], list
     replayed = [fix for fix in found.items if fix.is_simulated]
     edits = [edit for fix in replayed for edit in fix.edits if edit.code != "add-node"]
     commands = [step.command for fix in found.items for step in fix.steps if step.command]
-    return [edit.message for edit in edits], commands, [fix.veto for fix in found.avoid]
+    return [edit.message for edit in edits], commands, [fix.reason_to_avoid for fix in found.avoid]
 
 
 def test_a_claim_of_a_template_is_made_again() -> None:

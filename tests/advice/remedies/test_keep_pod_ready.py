@@ -39,7 +39,7 @@ def test_drain_leaves_a_ready_pod(nodes, code):
 
 def test_single_replica_is_not_spread_without_a_second_one():
     spread = SpreadReplicas(HOSTNAME, (("app", "web"),), "pod-template-hash", has_one_replica=True)
-    add = AddReplica("Deployment", "default/web", 1, 2, nodes=())
+    add = AddReplica("Deployment", "default/web", 1, 2, nodes_to_cordon=())
 
     # The rollout of the new rule may happen to move the only pod out of harm's way.
     assert minimize_amounts((spread, add), lambda edits: spread in edits) == (spread, add)

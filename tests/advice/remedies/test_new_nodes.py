@@ -144,7 +144,7 @@ def test_control_plane_only_lends_its_size_to_a_worker() -> None:
     view = cluster(node("lab", labels={CONTROL_PLANE: ""}, taints=[taint(CONTROL_PLANE)]), etcd)
     edit = node_like(view.nodes["lab"])
     assert edit is not None
-    new = edit.apply_to_cluster(view).nodes[edit.name]
+    new = edit.apply_to_cluster(view).nodes[edit.first_node_name]
 
     assert (CONTROL_PLANE in new.labels, new.node.spec.taints, new.pods) == (False, (), ())
 
@@ -217,7 +217,7 @@ def test_new_node_helps_if_its_daemon_pod_evens_out_the_spread() -> None:
 
     fixes = fixes_for_pod(attempt, view, scheduler, thorough=True).items
 
-    assert [fix.trial.nodes for fix in fixes if fix.codes == ("add-node",)] == [("a",)]
+    assert [fix.trial.best_nodes for fix in fixes if fix.codes == ("add-node",)] == [("a",)]
 
 
 def test_nodes_that_differ_only_by_zone_are_one_fix() -> None:

@@ -22,7 +22,7 @@ def test_higher_priority_fix_evicts_the_competing_pod() -> None:
     owned = pod("hungry", "3", owner=("Job", "hungry"))
     fix = fix_with(restart_report(cluster(*TWO_NODES, FULL_SET, owned)), "raise-priority")
 
-    assert (fix.solves_problem, fix.trial.evicts) == (True, ("default/hungry",))
+    assert (fix.solves_problem, fix.trial.evicted_pods) == (True, ("default/hungry",))
     assert "Job hungry" in texts(fix, Label.HARM)
     assert "any pod of lower priority" in texts(fix, Label.HARM)
     assert "come back" in texts(fix, Label.UNSURE)
@@ -34,7 +34,7 @@ def test_eviction_of_a_pod_that_nothing_recreates_is_named_as_harm() -> None:
     report = restart_report(cluster(*TWO_NODES, FULL_SET, HUNGRY))
     fix = fix_with(report, "raise-priority")
 
-    assert (fix.trial.evicts, report.avoid) == (("default/hungry",), ())
+    assert (fix.trial.evicted_pods, report.avoid) == (("default/hungry",), ())
     assert "hungry, which has no controller and would not come back" in texts(fix, Label.HARM)
 
 
@@ -59,7 +59,7 @@ def test_fix_that_displaces_a_pod_in_the_first_second_is_harmful() -> None:
 
     fix = fix_with(restart_report(held), "raise-priority")
 
-    assert fix.losses() == (1, 1)
+    assert fix.count_losses() == (1, 1)
     assert "Deployment dns, which ends with no running pod" in texts(fix, Label.HARM)
 
 

@@ -51,7 +51,7 @@ def test_no_fix_scales_a_workload_to_zero() -> None:
     bigger = with_requests(workload(snapshot, "web"), "c", {"cpu": "3500m"})
 
     report = simulate_upgrade(snapshot, [bigger], choice(), options())
-    harm = {fix.message: fix.veto for fix in report.avoid}
+    harm = {fix.message: fix.reason_to_avoid for fix in report.avoid}
 
     assert "scale-down" not in {fix.edits[0].code for fix in report.fixes}
     assert harm == {

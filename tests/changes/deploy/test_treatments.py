@@ -30,7 +30,7 @@ def test_a_listed_type_has_a_treatment_for_each_of_its_fields_and_for_no_other(n
 def test_a_simulated_kind_is_listed_itself_or_by_its_spec(version, kind):
     schema = schema_of(version, kind)
 
-    assert schema.type in FIELDS or schema.of("spec").type in FIELDS
+    assert schema.type in FIELDS or schema.field_schema("spec").type in FIELDS
 
 
 @pytest.mark.parametrize(

@@ -31,7 +31,9 @@ def replacement_times(nodes, failed, version="1.35", **spec):
     names = tuple(each["metadata"]["name"] for each in nodes[:failed])
     snapshot = cluster(nodes, deployment("web", "10m", *names, **spec), version=version)
     run = Failure(control_plane(scheduler(version)), snapshot, FailNodes(names)).simulate()
-    return [event.at for event in run.result.own_events if event.code == "created"]
+    return [
+        event.at_seconds for event in run.result.events_caused_by_change if event.code == "created"
+    ]
 
 
 @pytest.mark.parametrize(

@@ -160,7 +160,7 @@ def test_three_commands_find_the_same_risks_and_options_in_a_manifest(workload, 
     cluster = cluster_of("1")
     snapshot = read_once([cluster[1]], complete=True)
     (item,) = (each for each in rollables(snapshot) if each.name == workload)
-    spec = copy.deepcopy(snapshot.original(item)["spec"])
+    spec = copy.deepcopy(snapshot.original_document(item)["spec"])
     metadata = {"name": item.name, "namespace": item.namespace}
     manifest = {"apiVersion": "apps/v1", "kind": item.kind_name, "metadata": metadata, "spec": spec}
     # Without a base, `check` also reports what is wrong with the workload before the change.

@@ -58,7 +58,7 @@ def test_the_options_of_other_commands_do_so_too(command, script):
 def test_the_patches_of_check_do_so_too(tmp_path):
     cluster, file = cluster_of("1"), tmp_path / "ledger.json"
     snapshot = read_once([cluster[1]], complete=True)
-    manifest = copy.deepcopy(snapshot.original(snapshot.get(Deployment, "billing/ledger")))
+    manifest = copy.deepcopy(snapshot.original_document(snapshot.get(Deployment, "billing/ledger")))
     manifest["spec"]["template"]["spec"]["containers"][0]["image"] = "ledger:2"
     file.write_text(json.dumps(manifest))
     report = report_of("check", str(file), *cluster)

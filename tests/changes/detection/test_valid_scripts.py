@@ -70,7 +70,7 @@ taint node {node} out=1:NoExecute
 def random_script(chance, folder):
     snapshot = read_once([cluster_of("1")[1]], complete=True)
     kind, namespace, name = chance.choice(WORKLOADS)
-    stored = snapshot.original(snapshot.get(parse_kind(kind).type, f"{namespace}/{name}"))
+    stored = snapshot.original_document(snapshot.get(parse_kind(kind).type, f"{namespace}/{name}"))
     (file := folder / f"{name}.json").write_text(json.dumps(stored))
     nodes = [pod.spec.node_name for pod in snapshot.all(Pod).values() if pod.labels["app"] == name]
     words = {"item": f"{kind}/{name} -n {namespace}", "own": f"-l app={name} -n {namespace}"}

@@ -179,7 +179,9 @@ def test_headline_names_the_cause(objects: tuple[Object, ...], code: str, words:
 
     assert explanation.diagnosis.code == code
     assert words in explanation.message
-    assert explanation.stuck is (code not in ("starting", "finished", "rejected-by-kubelet"))
+    assert explanation.is_stuck_on_node is (
+        code not in ("starting", "finished", "rejected-by-kubelet")
+    )
 
 
 @pytest.mark.parametrize("objects", [case[0] for case in CASES.values()], ids=CASES)

@@ -143,7 +143,7 @@ def test_funnel_counts_the_scarcest_resource() -> None:
 
     evidence = replay(held).evidence(held.all(Pod)["default/p"])
 
-    assert ["memory" in group.cause.subject() for group in evidence.funnel.groups] == [True]
+    assert ["memory" in group.cause.short_label() for group in evidence.funnel.groups] == [True]
 
 
 def test_log_command_covers_the_extender_beside_the_scheduler() -> None:

@@ -335,10 +335,10 @@ def test_damaged_bundles_cause_one_error_message(
 def test_kinds_in_a_bundle_count_as_read(tmp_path: Path) -> None:
     snapshot = read_files([str(as_folder(SUPPORT_BUNDLE, tmp_path))])
 
-    assert snapshot.read(Pod)
-    assert snapshot.read(Node)
-    assert snapshot.read(PodDisruptionBudget)
-    assert snapshot.read(PersistentVolumeClaim)
+    assert snapshot.was_read(Pod)
+    assert snapshot.was_read(Node)
+    assert snapshot.was_read(PodDisruptionBudget)
+    assert snapshot.was_read(PersistentVolumeClaim)
 
 
 NODE_WITH_IMAGES = item(
@@ -389,9 +389,9 @@ def test_note_names_the_namespaces_that_were_not_read(
 def test_an_empty_list_in_a_bundle_means_that_there_are_none(tmp_path: Path) -> None:
     snapshot = read_files([str(as_folder(HARVESTER, tmp_path))])
 
-    assert snapshot.read(PersistentVolumeClaim, "shop")
-    assert not snapshot.read(PersistentVolumeClaim, "bank")
-    assert not snapshot.read(PodDisruptionBudget)
+    assert snapshot.was_read(PersistentVolumeClaim, "shop")
+    assert not snapshot.was_read(PersistentVolumeClaim, "bank")
+    assert not snapshot.was_read(PodDisruptionBudget)
 
 
 def test_cluster_info_dump_in_one_file_is_read(tmp_path: Path) -> None:
@@ -419,7 +419,7 @@ def test_list_is_known_by_its_content_and_not_by_its_folder(
     snapshot = read_files([str(form({**SUPPORT_BUNDLE, **more}, tmp_path))])
 
     assert names(snapshot) == {**EXPECTED["support bundle"], "ReplicaSet": ["blog/r1"]}
-    assert not snapshot.read(PodDisruptionBudget, "blog")
+    assert not snapshot.was_read(PodDisruptionBudget, "blog")
 
 
 _QUERY = {"queryobj": "pods", "namespace": "default"}

@@ -143,8 +143,8 @@ def test_kind_without_objects_counts_as_read_only_if_complete(
 ) -> None:
     snapshot = load([written(tmp_path / "a.json", pod("a"))], complete=complete, release=RELEASE)
 
-    assert snapshot.read(Pod)
-    assert snapshot.read(Node) is complete
+    assert snapshot.was_read(Pod)
+    assert snapshot.was_read(Node) is complete
 
 
 @pytest.mark.parametrize(("node_name", "read"), [("", True), ("n", False)])
@@ -156,8 +156,8 @@ def test_device_kinds_count_as_unread_if_claims_of_a_running_pod_are_missing(
     source = written(tmp_path / "a.json", pod("a", nodeName=node_name, resourceClaims=claims))
     snapshot = load([source], release=RELEASE, complete=True)
 
-    assert snapshot.read(ResourceClaim) == snapshot.read(ResourceSlice) == read
-    assert snapshot.read(Node)
+    assert snapshot.was_read(ResourceClaim) == snapshot.was_read(ResourceSlice) == read
+    assert snapshot.was_read(Node)
 
 
 def test_a_complete_list_with_another_file_is_complete(tmp_path: Path) -> None:
@@ -174,7 +174,7 @@ def test_a_complete_list_with_another_file_is_complete(tmp_path: Path) -> None:
     )
     snapshot = load([str(whole), written(tmp_path / "a.json", pod("b"))], release=RELEASE)
 
-    assert snapshot.read(Node)
+    assert snapshot.was_read(Node)
 
 
 def test_input_without_a_relevant_object_is_an_error(tmp_path: Path) -> None:

@@ -154,7 +154,7 @@ def test_lease_is_saved_unless_the_snapshot_is_redacted(tmp_path: Path) -> None:
 
     assert held.all(Lease)["default/leader"].spec.holder_identity == "a_1"
     assert saved(tmp_path).all(Lease) == held.all(Lease)
-    assert not saved(tmp_path, "--redact", "--complete").read(Lease)
+    assert not saved(tmp_path, "--redact", "--complete").was_read(Lease)
 
 
 def test_list_that_is_read_in_parts_has_the_same_nearby_objects(
@@ -173,7 +173,7 @@ def test_list_that_is_read_in_parts_has_the_same_nearby_objects(
 
     assert in_parts.sources[Node, "n1"].line == 0  # only parts have no lines
     assert in_parts.objects == whole.objects
-    assert in_parts.original(in_parts.all(ReplicaSet)["default/web-1"]) is not None
+    assert in_parts.original_document(in_parts.all(ReplicaSet)["default/web-1"]) is not None
 
 
 @pytest.mark.parametrize("number", ["1e999", "9" * 5000], ids=["large", "long"])

@@ -44,13 +44,13 @@ def test_broken_tar_xz_is_an_error(tmp_path, end):
 def test_snapshot_in_a_fence_is_read(form):
     read = read_files([Document("chat", form.format(SNAPSHOT).encode())])
 
-    assert (list(read.all(Pod)), read.unknown) == (["default/web"], {})
+    assert (list(read.all(Pod)), read.unknown_fields) == (["default/web"], {})
 
 
 def test_manifests_in_fences_keep_their_lines():
     text = f"See:\n```yaml\n{MANIFEST.format('a')}```\nand\n```\n{MANIFEST.format('b')}```\n"
 
-    sources = parse_manifests(text).written.sources
+    sources = parse_manifests(text).all_objects.sources
 
     assert {key: source.line for (_, key), source in sources.items()} == {
         "default/a": 3,

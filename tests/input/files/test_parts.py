@@ -76,7 +76,7 @@ def _small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def without_lines(read: Snapshot) -> tuple[object, ...]:
     notes = [PLACE.sub("", note) for note in read.notes]
-    return read.objects, notes, read.version, read.complete, read.originals.keys()
+    return read.objects, notes, read.version, read.complete, read.original_documents.keys()
 
 
 @pytest.mark.parametrize("text", [*IN_PARTS.values(), *IN_ONE_PIECE.values()])

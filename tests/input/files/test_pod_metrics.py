@@ -63,7 +63,8 @@ def test_use_is_read_and_changes_nothing_else(name):
 
     assert figures(both) == expected
     assert (
-        replace(both, objects=plain.objects, sources=plain.sources, read_in=plain.read_in) == plain
+        replace(both, objects=plain.objects, sources=plain.sources, read_in=plain.namespaces_read)
+        == plain
     )
 
 

@@ -26,7 +26,7 @@ def taken() -> Snapshot:
         snapshot(node(), pod(node="n1", labels={"a": "b"}), budget()),
         version="v1.35.4",
         taken_at="2026-03-01T00:00:00Z",
-        unread=frozenset({"CSINode", "ResourceClaim"}),
+        unreadable_kinds=frozenset({"CSINode", "ResourceClaim"}),
     )
 
 

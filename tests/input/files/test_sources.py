@@ -55,7 +55,7 @@ def test_folder_is_read_in_order_without_hidden_files(tmp_path: Path) -> None:
         "b/x.yaml",
         "c/z.YML.gz",
     ]
-    assert all(document.discovered for document in read)
+    assert all(document.is_from_folder_or_archive for document in read)
 
 
 def test_dash_reads_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -113,7 +113,9 @@ def test_archive_is_read_file_by_file(tmp_path: Path) -> None:
         archive.addfile(member, io.BytesIO(TEXT))
     name = written(tmp_path / "bundle.tar.gz", packed.getvalue())
 
-    assert list(load_documents(name)) == [Document(f"{name}/f.json", TEXT, discovered=True)]
+    assert list(load_documents(name)) == [
+        Document(f"{name}/f.json", TEXT, is_from_folder_or_archive=True)
+    ]
 
 
 BROKEN = {

@@ -55,7 +55,7 @@ def test_the_original_of_a_workload_has_plain_values(tmp_path: Path) -> None:
     text = "{kind: Deployment, metadata: {name: a, uid: a, labels: {v: 1.10}}, spec: {other: 0644}}"
     (tmp_path / "dump.yaml").write_text(f"# a dump\n{text}")
 
-    original = read_files([str(tmp_path / "dump.yaml")]).originals[Deployment, "default/a"]
+    original = read_files([str(tmp_path / "dump.yaml")]).original_documents[Deployment, "default/a"]
 
     assert isinstance(original, dict)
     assert (original["metadata"]["labels"], original["spec"]) == ({"v": "1.10"}, {"other": 420})

@@ -26,7 +26,7 @@ TAIL = 'kind: List\nmetadata:\n  resourceVersion: ""\n'
 
 def outcome(document: YamlDocument) -> tuple[str, int, list[tuple[int, int]]]:
     """Return what a reader sees of a List. Its repr tells 1 from True, and has the keys' order."""
-    places = [document.places[id(item)] for item in document.value["items"]]
+    places = [document.object_positions[id(item)] for item in document.value["items"]]
     return repr(document.value), document.line, places
 
 

@@ -106,7 +106,10 @@ def test_service_account_is_used_in_a_pod_without_a_context(
 
     headers = requests[0].headers
     assert (headers["Authorization"], headers["Impersonate-User"]) == ("Bearer own", "guest")
-    assert (chosen.target.shown, chosen.target.namespace) == ("this pod's cluster", "ci")
+    assert (chosen.resolved_context.display_name, chosen.resolved_context.namespace) == (
+        "this pod's cluster",
+        "ci",
+    )
 
 
 @pytest.mark.parametrize(
@@ -141,10 +144,10 @@ def test_context_without_a_namespace_gets_that_of_the_pod(
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "1")
 
-    assert ClusterAccess(options).target.namespace == expected
+    assert ClusterAccess(options).resolved_context.namespace == expected
 
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST")
-    assert ClusterAccess(options).target.namespace == (in_context or "default")
+    assert ClusterAccess(options).resolved_context.namespace == (in_context or "default")
 
 
 def test_only_a_context_may_name_a_user_that_is_not_defined(tmp_path: Path) -> None:
@@ -176,4 +179,6 @@ def test_connecting_needs_no_feature_that_windows_lacks(
     user = {"exec": {"apiVersion": API, "command": "cat", "args": [str(printed)]}}
     path = write_kubeconfig(tmp_path / "config", {"server": "https://127.0.0.1:1"}, user)
 
-    assert ClusterAccess(ClusterOptions(kubeconfig=str(path))).connect().shown == "context test"
+    assert (
+        ClusterAccess(ClusterOptions(kubeconfig=str(path))).connect().display_name == "context test"
+    )

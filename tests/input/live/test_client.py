@@ -58,14 +58,14 @@ def nowhere(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 def test_current_context_is_used_by_default(tmp_path: Path) -> None:
     cluster = connect(ClusterOptions(kubeconfig=str(kubeconfig(tmp_path))))
 
-    assert (cluster.shown, cluster._target.namespace) == ("context dev", "default")
+    assert (cluster.display_name, cluster._target.namespace) == ("context dev", "default")
     assert repr(cluster) == "Cluster(context dev)"
 
 
 def test_named_context_is_used_with_its_namespace(tmp_path: Path) -> None:
     cluster = connect(ClusterOptions("prod", str(kubeconfig(tmp_path))))
 
-    assert (cluster.shown, cluster._target.namespace) == ("context prod", "shop")
+    assert (cluster.display_name, cluster._target.namespace) == ("context prod", "shop")
 
 
 def test_the_first_kubeconfig_wins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -73,7 +73,7 @@ def test_the_first_kubeconfig_wins(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     second = write_kubeconfig(tmp_path / "second", {"server": "https://127.0.0.1:3"}, {})
     monkeypatch.setenv("KUBECONFIG", f"/no/such/file:{first}:{second}")
 
-    assert connect().shown == "context dev"
+    assert connect().display_name == "context dev"
     assert context_names(ClusterOptions()) == ["dev", "prod", "test"]
     with pytest.raises(NoAnswerError, match=r"https://127\.0\.0\.1:2 cannot be reached"):
         connect(ClusterOptions("test")).get("/version")
@@ -232,7 +232,7 @@ def test_oversized_response_is_an_error(tmp_path: Path, monkeypatch: pytest.Monk
         path = write_kubeconfig(tmp_path / "config", trust, {})
         answer = connect(ClusterOptions(kubeconfig=str(path))).get("/api/v1/pods")
         with pytest.raises(KschedxError, match="sent more than 16 GiB in one answer"):
-            list(answer.more)
+            list(answer.remaining_chunks)
 
 
 def test_a_compressed_list_can_be_decoded_before_its_end_arrives(tmp_path: Path) -> None:
@@ -251,4 +251,4 @@ def test_a_compressed_list_can_be_decoded_before_its_end_arrives(tmp_path: Path)
         path = write_kubeconfig(tmp_path / "config", trust, {})
         answer = connect(ClusterOptions(None, str(path), 10)).get("/api/v1/pods")
         begun.set()
-        assert b"".join((answer.body, *answer.more)) == text
+        assert b"".join((answer.body, *answer.remaining_chunks)) == text

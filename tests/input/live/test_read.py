@@ -116,7 +116,7 @@ def test_list_is_read_with_the_expected_pages_and_retries(
 
     listed = Lister(script, waited.append).read(NODES)
 
-    assert (list(listed.objects or ()), listed.reason) == (list(names), "")
+    assert (list(listed.objects or ()), listed.failure_reason) == (list(names), "")
     assert (script.asked, waited) == (list(asked), list(waits))
 
 
@@ -204,7 +204,7 @@ def test_unreadable_kind_has_no_objects_and_a_reason(
 ) -> None:
     listed = Lister(Script(*answers)).read(NODES)
 
-    assert (listed.objects, listed.reason) == (None, why)
+    assert (listed.objects, listed.failure_reason) == (None, why)
 
 
 QUEUES_PATH = "/apis/scheduling.volcano.sh/v1beta1/queues?limit=500&resourceVersion=0"
@@ -282,23 +282,23 @@ def test_of_the_custom_kinds_only_served_ones_are_requested() -> None:
 
     snapshot = read_cluster(server)
 
-    paths = {kind.path() for kind in ALL if kind.custom}
+    paths = {kind.list_url_path() for kind in ALL if kind.is_custom}
     assert [path for path in server.asked if path.partition("?")[0] in paths] == [CLUSTERS_PATH]
     assert list(snapshot.all(CLUSTERS)) == ["/pg"]
-    assert all(snapshot.read(kind.type) for kind in ALL if kind.custom)
+    assert all(snapshot.was_read(kind.type) for kind in ALL if kind.is_custom)
 
 
 def test_missing_rights_for_an_operator_give_no_note() -> None:
     snapshot = read_cluster(with_operator(status(403)))
 
-    assert not snapshot.read(CLUSTERS)
+    assert not snapshot.was_read(CLUSTERS)
     assert snapshot.notes == read_cluster(with_operator(page())).notes
 
 
 def test_resources_that_a_question_does_not_need_count_as_not_read() -> None:
     server = with_operator(page("pg"))
 
-    assert not read_cluster(server, with_operators=False).read(CLUSTERS)
+    assert not read_cluster(server, with_operators=False).was_read(CLUSTERS)
     assert CLUSTERS_PATH not in server.asked
 
 
@@ -472,12 +472,12 @@ def test_custom_workload_is_listed_or_known_as_unread(objects: list[Any], *, all
         ONE: page("n1"),
         f"/api/v1/pods{query}": page(),
         "/apis": groups(kind.groups[0], kind.version),
-        kind.path() + query: HttpResponse(200, {}, json.dumps(listed).encode())
+        kind.list_url_path() + query: HttpResponse(200, {}, json.dumps(listed).encode())
         if allowed
         else status(403),
     }
 
     snapshot = read_cluster(Server(answers))
 
-    assert snapshot.read(kind.type) == allowed
+    assert snapshot.was_read(kind.type) == allowed
     assert list(snapshot.all(kind.type)) == (["default/web"] if allowed else [])

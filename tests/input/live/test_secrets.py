@@ -164,7 +164,7 @@ def test_a_repr_holds_no_secret() -> None:
     for value in (
         ResolvedContext("prod", "default", server, user, "context prod"),
         Credentials(f"Bearer {SECRET}", SECRET.encode()),
-        Snapshot(originals={workload: SECRET.encode()}),
+        Snapshot(original_documents={workload: SECRET.encode()}),
     ):
         assert SECRET not in repr([value])
 

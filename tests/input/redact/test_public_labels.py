@@ -189,9 +189,9 @@ def test_every_label_in_a_table_is_kept() -> None:
 def test_label_of_every_set_with_a_fixed_name_is_kept() -> None:
     places = [place for key in POD_RULES for place in places_of(TYPES[key]())]
     labels = {
-        (place.rules.part_label, pod_set(place, "", None).labels[place.rules.part_label])
+        (place.pod_rules.part_label, pod_set(place, "", None).labels[place.pod_rules.part_label])
         for place in places
-        if place.field and place.rules.part_label
+        if place.field and place.pod_rules.part_label
     }
 
     assert ("ray.io/group", "headgroup") in labels

@@ -83,7 +83,10 @@ class _Recorder(CommandRunner):
         refusals = ["it fails"] if "".join(line.words[1:2]).startswith("fail") else []
         return [
             KnownResult(
-                line=line.number, verb="", without_effect="any", request=Request(refusals=refusals)
+                line=line.number,
+                verb="",
+                no_effect_reason="any",
+                request=Request(refusals=refusals),
             )
         ]
 

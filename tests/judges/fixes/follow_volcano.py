@@ -82,7 +82,9 @@ def session_of(objects: Sequence[Object]) -> Batch:
     """What Volcano does with these objects."""
     held = snapshot_from_objects(map(msgspec.json.encode, objects), Release(35))
     setup = set_up(SchedulerChoice(volcano_settings=next(iter(held.all(ConfigMap).values()))))
-    return setup.batch_scheduler.batch(ClusterView.of(held, setup.batch_scheduler.accounting))
+    return setup.batch_scheduler.run_batch_session(
+        ClusterView.of(held, setup.batch_scheduler.accounting)
+    )
 
 
 def follow(objects: Sequence[Object], group: str, fix: Fix) -> bool | None:

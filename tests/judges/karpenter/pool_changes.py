@@ -100,7 +100,7 @@ def printed_changes(drawn: Object) -> Iterator[Object]:
             changed = copy.deepcopy(drawn)
             for command in fix.commands:
                 _run(shlex.split(command), changed["objects"])
-            promise = {"pods": pods, "placed": fix.outcome.best.placed, "fix": fix.text}
+            promise = {"pods": pods, "placed": fix.outcome.best_case.placed, "fix": fix.text}
             yield changed | {"promise": promise | {"codes": fix.codes}}
         if changes:
             return

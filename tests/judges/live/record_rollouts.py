@@ -93,7 +93,7 @@ class Api:
 
     def __init__(self, kubeconfig: str) -> None:
         target = Kubeconfig([Path(kubeconfig)]).target(None)
-        self.host = target.server.server
+        self.host = target.cluster_entry.server
         self.http = urllib3.PoolManager(cert_reqs="CERT_NONE")
         self.token = target.user.token
 

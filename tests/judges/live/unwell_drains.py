@@ -382,8 +382,8 @@ AILMENTS: Final = (
 def answer(record: Mapping[str, Any], version: str = "1.34") -> DrainReport:
     """Return what `kschedx simulate-drain` says about the cluster before the recorded drain."""
     plan = maintenance_of(record, version)
-    timing = replace(plan.timing, still_seconds=None)
-    options = DrainPlan(plan.options, timing=timing, fixes=False)
+    timing = replace(plan.timing, idle_limit_seconds=None)
+    options = DrainPlan(plan.options, timing=timing, with_fixes=False)
     return simulate_drain(plan.snapshot, plan.nodes, setup(parse_release(version)), options)
 
 

@@ -77,8 +77,8 @@ def drain_patches(made: Raw) -> Iterator[tuple[str, int]]:
     kind = made["stored"]["kind"]
     key = made["stored"]["apiVersion"].partition("/")[0], kind
     if (rules := BUDGET_RULES.get(key)) and rules.switchover:
-        changes = [(OWNER_KINDS[key].fields[REPLICAS], 2, 2)]
-        changes += ((*next(iter(switch.fields.items())), 0) for switch in rules.switches[:1])
+        changes = [(OWNER_KINDS[key].setting_paths[REPLICAS], 2, 2)]
+        changes += ((*next(iter(switch.fields.items())), 0) for switch in rules.off_switches[:1])
         for path, value, count in changes:
             edit = SetOperatorField(ObjectIdentity(kind, NAMESPACE, NAME), key[0], path, value)
             yield edit.step(Pod(), empty_cluster()).command, count
@@ -158,7 +158,7 @@ def _after_patch(made: Raw, index: int, pod: Pod, fix: Fix, after: Raw) -> Itera
     count = made["sets"][index]["count"]
     for edit in fix.edits:
         pod = edit.apply_to_pod(pod) if isinstance(edit, PodEdit) else pod
-        count = count if edit.scales_to is None else edit.scales_to
+        count = count if edit.new_replica_count is None else edit.new_replica_count
     spec = as_document(pod.spec)
     if any(getattr(edit, "prefers_anti_affinity", False) for edit in fix.edits):
         terms = spec["affinity"]["podAntiAffinity"]

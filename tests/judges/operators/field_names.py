@@ -88,7 +88,7 @@ def _row(fields: Fields, types: dict[str, str]) -> str:
 
 
 def main(*files: str) -> None:
-    kinds = {(row.groups[0], row.kind): row for row in ALL if row.custom}
+    kinds = {(row.groups[0], row.kind): row for row in ALL if row.is_custom}
     specs: dict[tuple[str, str], Fields] = {}
     for crd in (document["spec"] for file in files for document in documents_in(Path(file))):
         if (key := (crd["group"], crd["names"]["kind"])) in kinds:

@@ -116,8 +116,8 @@ def _compare_flux(
         build = rendering.builds[name]
         rendering.run([] if name in rendering.outputs else [build])
         output = rendering.outputs[name]
-        if output.error or build.gaps:  # flux would fetch what is remote
-            print(f"{name}: not compared, because {output.error or build.gaps[0].why}")
+        if output.error or build.omitted_parts:  # flux would fetch what is remote
+            print(f"{name}: not compared, because {output.error or build.omitted_parts[0].why}")
             counts["not compared"] += 1
             continue
         ours = [item.value for item in output.items]

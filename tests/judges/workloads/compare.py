@@ -123,7 +123,7 @@ def _near_the_closest(tried: list[tuple[int, Choices, list[str]]], start: int) -
         made, number = list(closest.made), random.randrange(len(closest.made))
         made[number] = (made[number] + random.randint(1, 3)) % closest.option_counts[number]
         kept = made[: random.choice((None, number + 1, 0))]
-        yield Choices(tuple(kept), sample=random.randrange(1, 2**31 - 1))
+        yield Choices(tuple(kept), random_state=random.randrange(1, 2**31 - 1))
 
 
 def _fields(pod: Pod, record: Raw) -> str:
@@ -242,7 +242,7 @@ def _stop_differences(promised: Outcome, pods: list[Pod], changed: list[Pod]) ->
     if not changed:
         yield "no pod has the fix"
     ready = sum(pod.ready for pod in pods)
-    if not promised.ready_after <= ready <= promised.best.ready_after:
+    if not promised.ready_after <= ready <= promised.best_case.ready_after:
         yield f"{ready} pods are Ready, and not {promised.ready_after}"
 
 

@@ -26,4 +26,7 @@ from kschedx.model.cluster.workloads.budgets import budget_health
 def test_budget_allows_the_expected_number_of_evictions(
     rule: dict[str, Any], healthy: int, expected: int, allowed: int
 ) -> None:
-    assert budget_health(PodDisruptionBudgetSpec(**rule), healthy, expected).allowed == allowed
+    assert (
+        budget_health(PodDisruptionBudgetSpec(**rule), healthy, expected).disruptions_allowed
+        == allowed
+    )

@@ -73,7 +73,7 @@ def test_match_finder_chooses_the_same_volume_as_a_linear_search(
 ) -> None:
     wanted = claim("c", size=size)
     labels = {HOSTNAME: "n1", **({ZONE: zone} if zone else {})}
-    match = VolumeMatcher(among, 35).matches(wanted).volume_for_node(labels, taken)
+    match = VolumeMatcher(among, 35).matching_volumes(wanted).volume_for_node(labels, taken)
 
     assert (match.name if match is not None else None) == by_definition(
         wanted, among, labels, taken
@@ -83,13 +83,17 @@ def test_match_finder_chooses_the_same_volume_as_a_linear_search(
 def test_volume_attributes_classes_are_ignored_before_1_34() -> None:
     gold = volume("v", spec={"volumeAttributesClassName": "gold"})
 
-    assert VolumeMatcher([gold], 33).matches(claim("c")).volume_for_node({}, ()) is not None
-    assert VolumeMatcher([gold], 34).matches(claim("c")).volume_for_node({}, ()) is None
+    assert (
+        VolumeMatcher([gold], 33).matching_volumes(claim("c")).volume_for_node({}, ()) is not None
+    )
+    assert VolumeMatcher([gold], 34).matching_volumes(claim("c")).volume_for_node({}, ()) is None
 
 
 def test_first_volume_by_name_is_chosen_among_equal_ones() -> None:
     match = (
-        VolumeMatcher([volume("w"), volume("v")], 35).matches(claim("c")).volume_for_node({}, ())
+        VolumeMatcher([volume("w"), volume("v")], 35)
+        .matching_volumes(claim("c"))
+        .volume_for_node({}, ())
     )
 
     assert match is not None

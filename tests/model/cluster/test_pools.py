@@ -85,7 +85,7 @@ def test_pool_of_its_siblings_is_a_pods_home():
     home = TargetPools(waiting, cluster(*COMPANY, waiting, sibling))
 
     assert [pool.name for pool in home.pools] == ["spare"]
-    assert {name[0] for name in home.closed_nodes} == {"c", "d"}
+    assert {name[0] for name in home.nodes_of_closed_pools} == {"c", "d"}
 
 
 def test_small_cluster_keeps_the_names_of_its_nodes():

@@ -19,7 +19,7 @@ def test_the_surge_of_aks_is_a_percentage(count: int, surge: str | None, expecte
     how = upgrade_plan(snapshot(*map(node, names)), names, settings, DrainPlan()).replacement
 
     assert how is not None
-    assert (how.surge, how.at_once) == (expected, expected)
+    assert (how.surge, how.parallel_drain_count) == (expected, expected)
 
 
 @pytest.mark.parametrize(("surge", "code"), [("33%", 0), ("2", 0), ("-1", 2), ("many", 2)])

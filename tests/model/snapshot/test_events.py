@@ -58,7 +58,10 @@ def test_only_events_of_pending_pods_and_their_unbound_claims_are_kept(tmp_path:
 
     of_pod = events_of(held, held.all(Pod)["default/p"])
     of_claim = events_of(held, held.all(PersistentVolumeClaim)["default/new"])
-    assert [(report.reason, report.times) for report in of_pod] == [("Later", 7), ("Earlier", 1)]
+    assert [(report.reason, report.occurrence_count) for report in of_pod] == [
+        ("Later", 7),
+        ("Earlier", 1),
+    ]
     assert [report.reason for report in of_claim] == ["Provisioning"]
     assert len(held.all(Event)) == 3
 

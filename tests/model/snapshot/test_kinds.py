@@ -17,7 +17,7 @@ KNATIVE_SERVICE = TYPES["serving.knative.dev", "Service"]
 
 
 def test_names_of_kinds_are_unique() -> None:
-    words = [w for kind in kinds.ALL for w in (kind.name.lower(), kind.plural, *kind.short)]
+    words = [w for kind in kinds.ALL for w in (kind.name.lower(), kind.plural, *kind.short_names)]
     words.remove("jobs")  # of Volcano: kubectl means those of Kubernetes
     words.remove("pods")  # of the metrics API
     words.remove("services")  # of Knative
@@ -55,7 +55,7 @@ SERVED: dict[tuple[str, str], type[Object] | None] = {
 def test_kind_is_identified_by_its_api_group(
     names: tuple[str, str], expected: type[Object] | None
 ) -> None:
-    served = kinds.kind_of(*names)
+    served = kinds.remedy_kind_of(*names)
 
     assert (served and served.type) == expected
 

@@ -170,7 +170,7 @@ def test_line_of_each_object_is_recorded() -> None:
     first, second = documents(text, "f.yaml")
 
     assert (first.line, second.line) == (1, 4)
-    assert [second.places[id(item)] for item in second.value["items"]] == [(6, 3), (8, 3)]
+    assert [second.object_positions[id(item)] for item in second.value["items"]] == [(6, 3), (8, 3)]
 
 
 def test_read_value_returns_the_first_document(tmp_path: Path) -> None:

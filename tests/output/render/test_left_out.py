@@ -113,12 +113,15 @@ def test_large_amount_that_was_written_in_gi_stays_in_gi():
     near = Unit.of("memory", 48 * GI, [48 * GI - 1])
     small = Unit.of("memory", GI // 8, [48 * GI])
 
-    assert (near.number(48 * GI, needed=True), near.number(48 * GI - 1)) == ("48Gi", "47.9Gi")
-    assert (small.number(48 * GI), small.number(GI // 8)) == ("48Gi", "128Mi")
+    assert (near.format_number(48 * GI, needed=True), near.format_number(48 * GI - 1)) == (
+        "48Gi",
+        "47.9Gi",
+    )
+    assert (small.format_number(48 * GI), small.format_number(GI // 8)) == ("48Gi", "128Mi")
 
 
 def test_kind_that_was_not_listed_is_not_blamed_on_rights_alone():
-    held = replace(snapshot(), unread=frozenset({"StatefulSet"}))
+    held = replace(snapshot(), unreadable_kinds=frozenset({"StatefulSet"}))
 
     with pytest.raises(KschedxError, match="listing statefulsets has failed or is forbidden"):
         find_object_by_name(held, find_kind("StatefulSet"), "db", "shop")

@@ -44,7 +44,7 @@ def column(request: SchedulerChoice, policy: SchedulingPolicy) -> tuple[str, Rol
     """Its heading, and the worst rollout."""
     snapshot = load(["example:upgrade"], release=lambda stated: release_of(request, stated))
     setup = set_up(request, snapshot.version)
-    control_plane = ControlPlane(setup.scheduler, setup.server)
+    control_plane = ControlPlane(setup.scheduler, setup.server_release)
     steps = [with_restart_annotation(snapshot.all(StatefulSet)["prod/db"])]
     rollout = Rollout(control_plane, snapshot, steps, policy=policy)
     simulated = explore(rollout.simulate).worst

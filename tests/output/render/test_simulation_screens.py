@@ -27,7 +27,9 @@ LONG = "a-workload-with-a-name-that-is-nearly-as-long-as-allowed"
 
 def rollout_report(record: Mapping[str, Any]) -> RolloutReport:
     rollout = rollout_of(record, "1.35", {})
-    options = UpgradeOptions(never_ready=rollout.never_ready, also=rollout.also, policies=False)
+    options = UpgradeOptions(
+        never_ready=rollout.never_ready, other_workloads=rollout.other_workloads, policies=False
+    )
     return simulate_upgrade(rollout.snapshot, rollout.versions, choice(), options)
 
 

@@ -55,7 +55,7 @@ def test_apply_gives_the_same_object_as_kubectl(how: str) -> None:
 
         named = replace(RequestedObject.of(before), manifest=case["new"])
 
-        after = Server(today, release).send(named, WriteMethod()).after.typed
+        after = Server(today, release).send(named, WriteMethod()).after.typed_object
 
         rolls = case["live"]["spec"]["template"] != case["after"]["spec"]["template"]
         foreseen = after.spec.template != before.spec.template

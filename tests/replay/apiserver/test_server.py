@@ -34,7 +34,7 @@ def test_an_object_is_stored_and_then_deleted(named):
     deletion = server.delete(named)
 
     assert isinstance(creation, Stored)
-    assert (creation.before, creation.after.knowledge) == (NO_VERSION, Knowledge.WHOLE)
+    assert (creation.before, creation.after.known_fields) == (NO_VERSION, Knowledge.WHOLE)
     assert isinstance(deletion, Deleted)
     assert (deletion.before.document, deletion.after) == (creation.after.document, NO_VERSION)
 
@@ -47,7 +47,7 @@ def test_a_new_object_that_cannot_be_read_is_refused(named):
     write = server.send(named, WriteMethod())
 
     assert isinstance(write, Refused)
-    assert server.stored(named) is None
+    assert server.find_stored(named) is None
 
 
 def test_the_last_manifest_stands_in_for_an_object_that_the_input_lacks():
@@ -56,5 +56,5 @@ def test_the_last_manifest_stands_in_for_an_object_that_the_input_lacks():
 
     write = Server(Snapshot(), Release()).send(new, WriteMethod(), last)
 
-    assert write.before.knowledge is Knowledge.MANIFEST_ONLY
+    assert write.before.known_fields is Knowledge.MANIFEST_ONLY
     assert [change.path for change in write.changes] == [("data", "mode")]

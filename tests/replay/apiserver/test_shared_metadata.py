@@ -46,8 +46,8 @@ def test_an_apply_removes_only_its_own_keys(tool, server_side, labels, own_annot
         named, WriteMethod(tool=tool, mode=ApplyMode.of(server_side=server_side)), last
     )
 
-    assert write.after.typed.labels == labels
-    assert write.after.typed.metadata.annotations == (
+    assert write.after.typed_object.labels == labels
+    assert write.after.typed_object.metadata.annotations == (
         BOUND if own_annotations else {"own": "1", **BOUND}
     )
 

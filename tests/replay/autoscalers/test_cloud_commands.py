@@ -406,7 +406,7 @@ def test_kubeconfig_tells_the_names_and_nothing_else(entries, names, tmp_path):
 
 
 def test_kubeconfig_tells_nothing_of_another_server(tmp_path):
-    overrides = Overrides(server=ClusterEntry(server="https://127.0.0.1:2"))
+    overrides = Overrides(cluster_entry=ClusterEntry(server="https://127.0.0.1:2"))
 
     assert cloud_names(resolved(tmp_path, "gke_shop_us-east1_prod", overrides=overrides)) == {}
 

@@ -46,7 +46,7 @@ def answer(
     full = [pod(f"old-{member.name}", requests={"cpu": "4"}, node=member.name) for member in nodes]
     waiting = pod("new", requests={"cpu": cpu}, spec=spec)
     held = cluster(*nodes, *full, waiting, *filter(None, [reported]))
-    return ScaleUpReport(NodeGroupAnswers(held, KubeScheduler(RELEASE)).answer(waiting))
+    return ScaleUpReport(NodeGroupAnswers(held, KubeScheduler(RELEASE)).predict_scale_up(waiting))
 
 
 ZONE_B = {"nodeSelector": {ZONE: "b"}}
@@ -165,7 +165,7 @@ def test_group_without_nodes_has_the_taint_that_events_name_after_it(value, adds
     full, waiting = pod("old", requests={"cpu": "4"}, node="n1"), pod("new", requests={"cpu": "1"})
     objects = worker(), full, waiting, status(group(most=1), empty), msgspec.convert(about, Event)
 
-    found = NodeGroupAnswers(cluster(*objects), KubeScheduler(RELEASE)).answer(waiting)
+    found = NodeGroupAnswers(cluster(*objects), KubeScheduler(RELEASE)).predict_scale_up(waiting)
 
     assert found.adds_node is adds
 

@@ -18,10 +18,10 @@ from tests.questions import QUESTIONS, ask
 OFFERED = {
     "(a, b)": exact_requirement("k", "b", "a"),
     "(a, b, c, d, e and 2 others)": exact_requirement("k", *"abcdefg"),
-    "not in (x)": KarpenterRequirement("k", frozenset("x"), complement=True),
+    "not in (x)": KarpenterRequirement("k", frozenset("x"), excludes_values=True),
     "DoesNotExist": exact_requirement("k"),
-    "Exists >=3": KarpenterRequirement("k", complement=True, at_least=3),
-    "NotIn [4] <=5": KarpenterRequirement("k", frozenset("4"), complement=True, at_most=5),
+    "Exists >=3": KarpenterRequirement("k", excludes_values=True, at_least=3),
+    "NotIn [4] <=5": KarpenterRequirement("k", frozenset("4"), excludes_values=True, at_most=5),
     "In [a b] minValues 2": KarpenterRequirement("k", frozenset("ab"), min_values=2),
 }
 

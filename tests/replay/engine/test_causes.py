@@ -460,7 +460,7 @@ CASES = [
 def test_cause_has_the_expected_sentence_subject_and_detail(
     cause: Cause, sentence: str, subject: str, detail: str
 ) -> None:
-    assert (cause.sentence(), cause.subject(), cause.detail()) == (sentence, subject, detail)
+    assert (cause.sentence(), cause.short_label(), cause.detail()) == (sentence, subject, detail)
 
 
 def test_every_cause_is_in_the_table() -> None:
@@ -496,9 +496,9 @@ def test_each_cause_has_the_expected_outcome() -> None:
 
 
 def test_cause_reports_the_missing_amount() -> None:
-    assert InsufficientResource("cpu", 9000, 9000, 12000).short_by() == 6000
-    assert TooManyPods(110, 110).short_by() == 1
-    assert VolumeLimitReached("d", 25, 3, 1, 25).short_by() == 1
-    assert StorageExhausted("prod/c", "fast", 10 * GIB, 9 * GIB, 1).short_by() == GIB
-    assert SkewTooLarge("zone", "a", "app=web", 3, 1, 1, "b", 1, 2, 1).short_by() == 2
-    assert NodeCordoned().short_by() is None
+    assert InsufficientResource("cpu", 9000, 9000, 12000).missing_amount() == 6000
+    assert TooManyPods(110, 110).missing_amount() == 1
+    assert VolumeLimitReached("d", 25, 3, 1, 25).missing_amount() == 1
+    assert StorageExhausted("prod/c", "fast", 10 * GIB, 9 * GIB, 1).missing_amount() == GIB
+    assert SkewTooLarge("zone", "a", "app=web", 3, 1, 1, "b", 1, 2, 1).missing_amount() == 2
+    assert NodeCordoned().missing_amount() is None

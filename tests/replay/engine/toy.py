@@ -75,7 +75,7 @@ class ToyScheduler(Scheduler):
                 self.name,
                 node_count=len(traces),
                 traces=traces,
-                winners=winners,
+                best_nodes=winners,
                 message="" if winners else "Nobody found a seat.",
             )
         return attempts

@@ -44,7 +44,7 @@ CASES: dict[str, tuple[list[Json], UncheckedPart]] = {
             *queue("q", 4, admissionChecksStrategy={"admissionChecks": [{"name": "dws"}]}),
             kueue("AdmissionCheck", "dws", {}, status=ACTIVE),
         ],
-        UncheckedPart(KueueGap.ADMISSION_CHECK, "dws", decisive=False),
+        UncheckedPart(KueueGap.ADMISSION_CHECK, "dws", makes_verdict_uncertain=False),
     ),
     "blockAdmission": (
         [settings("waitForPodsReady: {blockAdmission: true}"), running("x", "q", 1, ready=False)],
@@ -68,9 +68,12 @@ CASES: dict[str, tuple[list[Json], UncheckedPart]] = {
     ),
     "v1beta1": (
         [CLUSTER_QUEUE | {"apiVersion": "kueue.x-k8s.io/v1beta1"}],
-        UncheckedPart(KueueGap.OLD_VERSION, "v1beta1", decisive=False),
+        UncheckedPart(KueueGap.OLD_VERSION, "v1beta1", makes_verdict_uncertain=False),
     ),
-    "broken settings": ([settings("[")], UncheckedPart(KueueGap.SETTINGS, decisive=False)),
+    "broken settings": (
+        [settings("[")],
+        UncheckedPart(KueueGap.SETTINGS, makes_verdict_uncertain=False),
+    ),
 }
 
 
@@ -88,7 +91,7 @@ def test_timeout_is_not_checked_for_pods_that_are_not_ready() -> None:
 
     assert [workload.not_checked for workload in result.workloads.values()] == [
         (),
-        (UncheckedPart(KueueGap.PODS_READY_TIMEOUT, "30m", decisive=False),),
+        (UncheckedPart(KueueGap.PODS_READY_TIMEOUT, "30m", makes_verdict_uncertain=False),),
     ]
 
 

@@ -66,7 +66,7 @@ def test_live_cluster_is_read_in_the_version_that_it_serves(version: str, spec: 
 def test_cluster_without_kueue_gets_no_request_for_it() -> None:
     cluster = server(groups("apps"))
 
-    assert read_cluster(cluster).read(ClusterQueue)
+    assert read_cluster(cluster).was_read(ClusterQueue)
     assert [path for path in cluster.asked if "kueue" in path] == []
 
 

@@ -53,7 +53,7 @@ def test_workload_names_the_one_that_it_waits_behind(
 ) -> None:
     verdict = replay(flavor(), *objects).workloads["default/b"]
 
-    assert (verdict.obstacle, verdict.behind) == (obstacle, behind)
+    assert (verdict.obstacle, verdict.blocking_workload_key) == (obstacle, behind)
 
 
 def test_untried_workload_can_be_tried_alone() -> None:
@@ -63,9 +63,11 @@ def test_untried_workload_can_be_tried_alone() -> None:
     )
     head, second = result.workloads["default/a"], result.workloads["default/b"]
 
-    assert head.last_try.pod_sets[0].misfits == (AboveMaximum("small", "cpu", 8000, 0, 4000),)
-    assert (second.place, second.last_try) == (2, None)
-    assert result.try_now("default/b").pod_sets[0].misfits == (
+    assert head.last_try.pod_sets[0].flavor_rejections == (
+        AboveMaximum("small", "cpu", 8000, 0, 4000),
+    )
+    assert (second.queue_position, second.last_try) == (2, None)
+    assert result.try_now("default/b").pod_sets[0].flavor_rejections == (
         QuotaInUse("small", "cpu", 2000, 0, free=1000),
     )
     assert result.try_now("default/x") is None
@@ -81,7 +83,12 @@ def test_accounts_tell_who_holds_borrows_and_lends() -> None:
     )
     q, r, s = (result.cluster_queues[name].quotas[0] for name in "qrs")
 
-    assert (q.borrowed, q.free, q.maximum, q.holders) == (3000, 6000, 11000, {"default/x": 5000})
+    assert (q.borrowed, q.free, q.maximum, q.usage_by_workload) == (
+        3000,
+        6000,
+        11000,
+        {"default/x": 5000},
+    )
     assert (q.lent, r.lent, s.lent) == (0, 2000, 1000)
 
 
@@ -90,7 +97,7 @@ def test_preemptor_is_admitted_once_its_victims_have_left() -> None:
     result = replay(flavor(), *preempting, running("x", "q", 4), waiting("a", "q", 1, priority=1))
     (later,) = result.later_rounds(6)
 
-    assert result.workloads["default/x"].eviction.by == "default/a"
+    assert result.workloads["default/x"].eviction.preemptor_key == "default/a"
     assert later.workloads["default/a"].state is AdmissionState.ADMITTED
     assert result.try_now("default/a").obstacle is QueueObstacle.PREEMPTING
 

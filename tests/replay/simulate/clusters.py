@@ -31,7 +31,7 @@ from tests.loading import snapshot_from_objects
 
 Raw = dict[str, Any]
 POLICIES = (DEFAULT_POLICY, Hold(), Reserve())
-TIMING = Timing(stop_seconds=10, gone_seconds=1, start_seconds=5)
+TIMING = Timing(stop_seconds=10, removal_seconds=1, start_seconds=5)
 
 
 def node(name: str, cpu: str = "4", *, labels: Mapping[str, str] | None = None) -> Raw:

@@ -33,7 +33,7 @@ def test_terminating_pods_use_up_max_unavailable(terminating, deleted):
         )
     rollout = rolled(cluster(NODES, item, pods))
 
-    at_once = [e.pod.pod.name for e in rollout.events if e.code == "deleted" and e.at == 0]
+    at_once = [e.pod.pod.name for e in rollout.events if e.code == "deleted" and e.at_seconds == 0]
     assert at_once == deleted
 
 
@@ -43,7 +43,7 @@ def test_pods_are_replaced_from_the_highest_down_to_the_partition():
     assert steps_of(rollout, "deleted", "ready") == [
         *("deleted web-2", "ready web-2", "deleted web-1", "ready web-1")
     ]
-    assert rollout.held_by == (
+    assert rollout.hold_reason == (
         "its update strategy has partition 1, which keeps ordinals below 1 at the old revision"
     )
 
@@ -51,7 +51,7 @@ def test_pods_are_replaced_from_the_highest_down_to_the_partition():
 def test_paused_set_replaces_no_pod():
     rollout = rolled(cluster(NODES, advanced_set("1", "n1", paused=True)))
 
-    assert (steps_of(rollout), rollout.held_by) == ([], "the StatefulSet is paused")
+    assert (steps_of(rollout), rollout.hold_reason) == ([], "the StatefulSet is paused")
 
 
 @pytest.mark.parametrize(

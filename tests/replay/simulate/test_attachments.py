@@ -107,7 +107,9 @@ def test_rollout_completes_if_no_volume_attachment_conflicts(case: str) -> None:
 
 
 def test_an_unknown_driver_is_not_checked() -> None:
-    snapshot = replace(cluster(*NODES, _disk(), _web(SURGE)), unread=frozenset({"CSIDriver"}))
+    snapshot = replace(
+        cluster(*NODES, _disk(), _web(SURGE)), unreadable_kinds=frozenset({"CSIDriver"})
+    )
 
     run = describe(rolled(snapshot))
 

@@ -63,12 +63,14 @@ def without(snapshot, names, *, keeps_running):
 
 def is_blame_earned(snapshot, steps, setup, also=(), **more):
     """Return None if the answer blames no competitor."""
-    options = UpgradeOptions(**LEAN, **more, also=also)
+    options = UpgradeOptions(**LEAN, **more, other_workloads=also)
     run = simulate_upgrade(snapshot, steps, setup, options).worst
     if not blamed(run):
         return None
     names = competitors(snapshot, run, steps[0])
-    options = replace(options, also=tuple(each for each in also if each.name not in names))
+    options = replace(
+        options, other_workloads=tuple(each for each in also if each.name not in names)
+    )
     # The room of their running pods may be needed, or may attract yet another competitor.
     clusters = (without(snapshot, names, keeps_running=keeps) for keeps in (True, False))
     runs = (simulate_upgrade(each, steps, setup, options).worst for each in clusters)
@@ -79,7 +81,7 @@ def is_blame_earned(snapshot, steps, setup, also=(), **more):
 @pytest.mark.parametrize("record", RECORDS, ids=lambda record: record["id"])
 def test_blame_in_a_recorded_rollout_is_earned(record):
     rollout = rollout_of(record, "1.35", {})
-    more = {"never_ready": rollout.never_ready, "also": rollout.also}
+    more = {"never_ready": rollout.never_ready, "also": rollout.other_workloads}
 
     assert is_blame_earned(rollout.snapshot, rollout.versions, choice(), **more) is not False
 
@@ -89,7 +91,7 @@ def test_blame_in_a_recorded_rollout_is_earned(record):
 def test_blame_for_any_workload_of_a_case_is_earned(name):
     written = read_once([CLUSTERS[name]], complete=True)
     setup = set_up(stated=written.version)
-    snapshot = apply_server_defaults(written, setup.server)
+    snapshot = apply_server_defaults(written, setup.server_release)
     changes = ([default_change(item, snapshot)] for item in rollables(snapshot))
 
     assert False not in [is_blame_earned(snapshot, steps, setup) for steps in changes]

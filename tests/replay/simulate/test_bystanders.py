@@ -40,7 +40,7 @@ def own_nodes_only(item):
 
 def lines_for_fixes(path, monkeypatch):
     """Ask a question, and count the lines that run when each shown fix is simulated again."""
-    fixes, tested = {}, OutcomeSimulator.tested
+    fixes, tested = {}, OutcomeSimulator.simulate_fix
 
     def record(outcomes, fix, pod, *more):
         fixes[fix.codes] = outcomes, fix.edits, pod
@@ -50,8 +50,8 @@ def lines_for_fixes(path, monkeypatch):
         return record(search.outcomes, fix, search.pod)
 
     with monkeypatch.context() as patch:
-        patch.setattr(PodRemedySearch, "tested", record_of_remedy)
-        patch.setattr(OutcomeSimulator, "tested", record)
+        patch.setattr(PodRemedySearch, "simulate_fix", record_of_remedy)
+        patch.setattr(OutcomeSimulator, "simulate_fix", record)
         for options in ([], ["--no-autoscaler", "--all-fixes"]):
             ask("why", "deploy/prod/payments", "-f", str(path), "--complete", *options)
     outcomes, _, pod = fixes[(AddNode.code,)]

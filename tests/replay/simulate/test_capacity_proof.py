@@ -29,7 +29,7 @@ from tests.replay.simulate.random_clusters import clusters
 def _proved(snapshot: Snapshot, name: str = "web") -> bool:
     plane = control_plane(scheduler())
     room_to_spare = CapacityProof(plane, snapshot, extra_pods(plane, snapshot))
-    return room_to_spare.proves(workload(snapshot, name))
+    return room_to_spare.proves_completion(workload(snapshot, name))
 
 
 def _outcome(snapshot: Snapshot, name: str = "web") -> RolloutOutcome:

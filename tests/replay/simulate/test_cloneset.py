@@ -251,7 +251,7 @@ def test_pending_pod_that_a_scale_in_deletes_is_not_the_first_thing_to_solve():
     report = upgrade(cluster(NODES, item, pods), "cloneset/web", replicas=2)
 
     assert report.outcome.finding
-    assert not report.already_pending
+    assert not report.already_pending_pod
 
 
 def test_pod_without_a_node_is_replaced_first():
@@ -272,7 +272,7 @@ def test_pod_without_a_node_is_replaced_first():
 def test_partition_and_pause_hold_old_pods(strategy, old, reason):
     rollout = rolled(cluster(NODES, clone_set("1", "n1", "n1", "n2", **strategy)))
 
-    assert (len(rollout.pods), len(rollout.old_pods), rollout.held_by) == (3, old, reason)
+    assert (len(rollout.pods), len(rollout.old_pods), rollout.hold_reason) == (3, old, reason)
 
 
 def test_update_in_place_keeps_names_and_nodes_while_a_pod_waits_for_room():
@@ -288,7 +288,10 @@ def test_update_in_place_with_a_surge_needs_room():
     strategy = {"type": "InPlaceIfPossible", "maxSurge": 1, "maxUnavailable": 0}
     rollout = rolled(cluster(NODES, clone_set("3", "n1", "n2", **strategy)))
 
-    assert (rollout.updated, [live.node for live in rollout.not_ready]) == (0, [""])
+    assert (rollout.updated_available_count, [live.node for live in rollout.unavailable_pods]) == (
+        0,
+        [""],
+    )
 
 
 def test_new_requests_recreate_the_pods_although_updates_in_place_are_allowed():

@@ -129,7 +129,7 @@ def run(snapshot: Snapshot, control_plane: ControlPlane, policy: SchedulingPolic
     """All events, and where the pods are in the end."""
     steps = [with_restart_annotation(workload(snapshot, "web"))]
     rollout = Rollout(control_plane, snapshot, steps, TIMING, policy).simulate()
-    happens = [f"{m.at}s {m.code} {m.pod.key} {m.facts}" for m in rollout.events]
+    happens = [f"{m.at_seconds}s {m.code} {m.pod.key} {m.facts}" for m in rollout.events]
     return [
         *happens,
         *(f"{key} {live.node}" for key, live in sorted(rollout.world.store.pods.items())),
@@ -234,7 +234,7 @@ def test_proved_rollout_completes_beside_pending_pods_with_affinity(
 ) -> None:
     snapshot = data.draw(on_small_nodes(make))
     web = workload(snapshot, "web")
-    assume(CapacityProof(control_plane(scheduler()), snapshot).proves(web))
+    assume(CapacityProof(control_plane(scheduler()), snapshot).proves_completion(web))
 
     report = simulate_upgrade(snapshot, [with_restart_annotation(web)], choice(), options())
 

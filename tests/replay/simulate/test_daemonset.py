@@ -112,7 +112,9 @@ def test_syncing_changed_nodes_equals_syncing_all_nodes(
         steps = _step(snapshot, "second"), _step(snapshot, "third")
         rollout = rolled(snapshot, *steps, never_ready=True)
         assert rollout.complete
-        return [(event.at, event.code, event.pod.key, event.node) for event in rollout.events]
+        return [
+            (event.at_seconds, event.code, event.pod.key, event.node) for event in rollout.events
+        ]
 
     remembering = events()
     monkeypatch.setattr(daemonset._IncrementalSync, "is_current", lambda *_: False)

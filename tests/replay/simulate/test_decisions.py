@@ -32,7 +32,7 @@ class Checked(Decisions):
 
     def __init__(self, scheduler: Scheduler) -> None:
         super().__init__(scheduler)
-        self.remembered = scheduler.decisions()
+        self.remembered = scheduler.new_decision_cache()
         self.compared = 0
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
@@ -40,10 +40,10 @@ class Checked(Decisions):
         for view in pods:
             decision = decisions[view.key]
             uncached = self.scheduler.attempt(view, cluster, every_rule=False)
-            assert decision.winners == uncached.winners
-            if not decision.winners:
-                assert decision.rejected_by == rejecting_plugins(uncached)
-                assert decision.causes == node_counts_by_cause(uncached)
+            assert decision.best_nodes == uncached.best_nodes
+            if not decision.best_nodes:
+                assert decision.rejecting_plugins == rejecting_plugins(uncached)
+                assert decision.node_count_by_cause == node_counts_by_cause(uncached)
                 assert _evicted(decision.preemption) == _evicted(uncached.preemption)
         self.compared += len(pods)
         return decisions
@@ -64,7 +64,7 @@ def _evicted(preemption: Preemption | None) -> dict[str, list[str]]:
     """The nodes that a pod may preempt on, and whom it would evict there."""
     if preemption is None:
         return {}
-    victims = {node: preemption.candidates[node].victims for node in preemption.nominated}
+    victims = {node: preemption.candidates[node].victims for node in preemption.nominatable_nodes}
     return {node: [pod.key for pod in pods] for node, pods in victims.items()}
 
 
@@ -120,7 +120,7 @@ def test_pods_that_fail_together_end_as_if_each_was_tried(
         rollout = Rollout(ControlPlane(KubeScheduler(release), release), snapshot, steps, TIMING)
         for choices in (Choices(), Choices(takes_last_option=True)):
             events = rollout.simulate(choices).events
-            yield choices, [(e.at, e.code, e.pod.key, e.node, _facts(e)) for e in events]
+            yield choices, [(e.at_seconds, e.code, e.pod.key, e.node, _facts(e)) for e in events]
 
     with patch.object(SchedulingQueue, "fail_while"):
         one_by_one = list(runs())

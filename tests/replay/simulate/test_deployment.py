@@ -66,7 +66,7 @@ def test_replacement_is_created_before_the_old_pod_stops() -> None:
 def test_a_paused_deployment_is_held() -> None:
     rollout = rolled(_snapshot(2, {**_rolling(1, 0), "paused": True}, spare=1))
 
-    assert rollout.held_by == "the Deployment is paused"
+    assert rollout.hold_reason == "the Deployment is paused"
 
 
 def test_old_pods_that_are_not_ready_go_first() -> None:
@@ -97,7 +97,7 @@ def test_a_daemon_set_skips_tainted_nodes_and_runs_on_cordoned_ones() -> None:
     rollout = rolled(cluster(cordoned, tainted, daemon_set("web", "3", "n0")))
 
     assert rollout.complete
-    assert rollout.wanted == 1
+    assert rollout.desired_count == 1
 
 
 def test_pending_pod_can_take_the_capacity_of_a_daemon_pod() -> None:

@@ -41,10 +41,12 @@ WAYS = st.sampled_from(
     [
         None,
         NodeReplacement(),
-        NodeReplacement(at_once=2),
-        NodeReplacement(surge=1, comes_back=NodeReturn.NEW_NAME),
-        NodeReplacement(surge=1, comes_back=NodeReturn.SAME_NAME),
-        NodeReplacement(cordon_first=True, surge=1, comes_back=NodeReturn.NEW_NAME, by_force=True),
+        NodeReplacement(parallel_drain_count=2),
+        NodeReplacement(surge=1, node_return=NodeReturn.NEW_NAME),
+        NodeReplacement(surge=1, node_return=NodeReturn.SAME_NAME),
+        NodeReplacement(
+            cordon_first=True, surge=1, node_return=NodeReturn.NEW_NAME, replaces_by_force=True
+        ),
     ]
 )
 
@@ -84,12 +86,12 @@ def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: NodeReplacement | 
         for key in world.initial.budgets.covering(event.pod.pod):
             covered = sum(key in world.initial.budgets.covering(pod) for pod in ready.values())
             spec = snapshot.all(PodDisruptionBudget)[key].spec
-            size = len(world.initial.covered_keys(key))
-            evictions.append((event, covered, budget_health(spec, covered, size).desired))
+            size = len(world.initial.pod_keys_of_budget(key))
+            evictions.append((event, covered, budget_health(spec, covered, size).desired_healthy))
     assume(evictions)
 
     for event, covered, desired in evictions:
-        assert covered >= desired, (event.at, event.pod.key)
+        assert covered >= desired, (event.at_seconds, event.pod.key)
 
 
 @LAWS
@@ -117,7 +119,7 @@ def test_drain_completes_with_a_spare_node_and_budgets_that_allow_one_eviction(
 ) -> None:
     """All pods are of one size, so that free room is never in pieces that are too small."""
     most = str(max(Counter([*web, *db]).values()))
-    two_nodes_go = how is not None and how.at_once > 1
+    two_nodes_go = how is not None and how.parallel_drain_count > 1
     snapshot = cluster(
         *(node(name, most) for name in (*NODES, "spare", *(["more"] if two_nodes_go else []))),
         deployment("web", "1", *web),
@@ -129,5 +131,5 @@ def test_drain_completes_with_a_spare_node_and_budgets_that_allow_one_eviction(
     played = drained(snapshot, *nodes, replacement=how)
 
     assert played.succeeds
-    assert all(node.drained for node in played.drained)
+    assert all(node.is_drained for node in played.node_drains)
     assert all(live.ready for live in played.world.store.pods.values())

@@ -60,13 +60,13 @@ def contents(state):
             for key, live in store.pods.items()
         },
         "owners": {
-            o: (set(store.pods.keys_of(o)), state.count_active(o)) for o in store.pods.owners()
+            o: (set(store.pods.keys_of(o)), state.count_active_pods(o)) for o in store.pods.owners()
         },
         "workloads": store.workloads,
         "time": state.calendar,
-        "serial": state.last_serial,
+        "serial": state.last_uid_serial,
         "budgets": {
-            key: state.covered_keys(key) for key in state.snapshot.all(PodDisruptionBudget)
+            key: state.pod_keys_of_budget(key) for key in state.snapshot.all(PodDisruptionBudget)
         },
     }
 

@@ -59,7 +59,10 @@ def test_several_leaders_go_at_once_only_with_the_gate_of_stateful_sets(gate, at
     rollout = rolled(held, gates={"MaxUnavailableStatefulSet": gate})
 
     assert rollout.complete
-    assert sum(event.code == "deleted" and event.at == 0 for event in rollout.events) == at_once
+    assert (
+        sum(event.code == "deleted" and event.at_seconds == 0 for event in rollout.events)
+        == at_once
+    )
 
 
 def test_surge_group_is_ready_before_an_old_one_goes_and_is_removed_at_the_end():
@@ -83,7 +86,7 @@ def test_partition_keeps_the_lower_groups():
     rollout = rolled(cluster(nodes(4), leader_worker_set("3", *GROUPS, partition=1)))
 
     assert [live.pod.name for live in rollout.old_pods] == ["web-0", "web-0-1"]
-    assert rollout.held_by == (
+    assert rollout.hold_reason == (
         "its update strategy has partition 1, which keeps groups below 1 at the old revision"
     )
 

@@ -37,4 +37,4 @@ def test_best_node_of_a_large_cluster_is_a_winner_of_the_whole_attempt(roomy, ex
     scheduler = setup().scheduler
 
     assert best_node(view.view(waiting), view, scheduler) == expected
-    assert expected in (scheduler.attempt(view.view(waiting), view).winners or ("",))
+    assert expected in (scheduler.attempt(view.view(waiting), view).best_nodes or ("",))

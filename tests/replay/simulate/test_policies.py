@@ -190,7 +190,7 @@ def test_under_hold_a_pod_in_the_active_queue_still_takes_the_capacity() -> None
         snapshot,
         policy=HOLD,
         gates={"SchedulerPopFromBackoffQ": False},
-        timing=Timing(gone_seconds=2),
+        timing=Timing(removal_seconds=2),
         also=smaller,
     )
     codes = [(m.code, m.pod.key.removeprefix("default/")) for m in rollout.events]
@@ -294,7 +294,7 @@ def test_reservation_ends_when_the_replacement_is_assumed() -> None:
     rollout = rolled(cluster(*FULL, HUNGRY), policy=RESERVE)
 
     assert _reserved(rollout) == []
-    assert rollout.world.cluster.nominated == {}
+    assert rollout.world.cluster.nominated_pods == {}
 
 
 def test_reservation_stays_if_the_set_is_scaled_down_meanwhile() -> None:

@@ -101,7 +101,7 @@ def test_simulation_ends_if_replacements_evict_each_other_forever() -> None:
     """This happens where the fixes are tried."""
     kube = set_up()
     preempting = VolcanoScheduler(parse_text(PREEMPTING))
-    setup = Setup(kube.server, kube.scheduler, {"volcano": preempting})
+    setup = Setup(kube.server_release, kube.scheduler, {"volcano": preempting})
     web = deployment("web", "2", "a", "a", "b", **VOLCANO)
 
     found = report(

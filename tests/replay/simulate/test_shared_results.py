@@ -20,13 +20,13 @@ def outline(result):
     """What a simulation reads of a decision, of a session, or of the autoscaler's answer."""
     if isinstance(result, dict):
         return {key: outline(decision) for key, decision in result.items()}
-    if not hasattr(result, "winners"):
+    if not hasattr(result, "best_nodes"):
         return result
     evictions = result.preemption and [
         (name, [victim.key for victim in result.preemption.candidates[name].victims])
         for name in result.preemption.nominated
     ]
-    return result.winners, result.rejected_by, result.causes, evictions
+    return result.winners, result.rejecting_plugins, result.causes, evictions
 
 
 @pytest.fixture(params=[True, False], ids=["karpenter", "cluster-autoscaler"])
@@ -37,7 +37,7 @@ def cluster_file(request, tmp_path):
 
 
 def test_results_that_are_taken_over_equal_fresh_ones(cluster_file, monkeypatch):
-    shared, taken_over = World.shared, []
+    shared, taken_over = World.cached_across_runs, []
 
     def compare(world, subject, compute):
         fresh = []
@@ -46,7 +46,7 @@ def test_results_that_are_taken_over_equal_fresh_ones(cluster_file, monkeypatch)
             taken_over.append(outline(result) == outline(compute()))
         return result
 
-    monkeypatch.setattr(World, "shared", compare)
+    monkeypatch.setattr(World, "cached_across_runs", compare)
     monkeypatch.setattr("kschedx.changes.detection.orders._orders_worth_trying", lambda first: 6)
     ask("drain", cluster_file)
 

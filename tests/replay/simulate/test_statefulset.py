@@ -75,8 +75,8 @@ def test_parallel_set_updates_one_pod_at_a_time_if_the_gate_is_off() -> None:
 
 def test_min_ready_seconds_are_waited_for() -> None:
     rollout = rolled(_snapshot(2, {"minReadySeconds": 100}))
-    ready = next(m.at for m in rollout.events if m.code == "ready")
-    second = [m.at for m in rollout.events if m.code == "deleted"][1]
+    ready = next(m.at_seconds for m in rollout.events if m.code == "ready")
+    second = [m.at_seconds for m in rollout.events if m.code == "deleted"][1]
 
     assert second - ready == 100
 
@@ -85,7 +85,7 @@ def test_on_delete_replaces_nothing() -> None:
     rollout = rolled(_snapshot(2, {"updateStrategy": {"type": "OnDelete"}}))
 
     assert _told(rollout, "deleted") == []
-    assert rollout.held_by == "its update strategy is OnDelete"
+    assert rollout.hold_reason == "its update strategy is OnDelete"
 
 
 def test_a_partition_counts_from_the_first_ordinal() -> None:
@@ -97,7 +97,7 @@ def test_a_partition_counts_from_the_first_ordinal() -> None:
     rollout = rolled(cluster(node("n0"), node("n1"), item, first, second))
 
     assert _told(rollout, "deleted") == ["deleted 6"]
-    assert "partition 1, which keeps ordinals below 6" in rollout.held_by
+    assert "partition 1, which keeps ordinals below 6" in rollout.hold_reason
 
 
 def test_scale_down_precedes_the_update_and_starts_at_the_highest_ordinal() -> None:
@@ -169,7 +169,7 @@ def test_max_unavailable_depends_on_version_and_gate(case: str) -> None:
 
     rollout = rolled(snapshot, version=version, gates=gates)
 
-    at_once = [m for m in rollout.events if m.code == "deleted" and m.at == 0]
+    at_once = [m for m in rollout.events if m.code == "deleted" and m.at_seconds == 0]
     assert [f"deleted {m.pod.key[-1]}" for m in at_once] == deleted
 
 
@@ -215,7 +215,7 @@ def test_broken_old_pods_are_deleted_first_and_count_towards_max_unavailable() -
 
     rollout = rolled(cluster(*(node(n) for n in names), item, *pods), version="1.37")
 
-    at_once = [m.pod.key[-1] for m in rollout.events if m.code == "deleted" and m.at == 0]
+    at_once = [m.pod.key[-1] for m in rollout.events if m.code == "deleted" and m.at_seconds == 0]
     assert at_once == ["1", "0", "3"]
     assert rollout.complete
 

@@ -60,7 +60,7 @@ def test_pod_table_behaves_like_a_dict(changes):
         assert list(each.objects().items()) == [(k, live.pod) for k, live in expected.items()]
         assert each.in_namespace("default") == list(expected.values())
         assert set(each.on_nodes(["n1"])) == {p for p in expected.values() if p.node == "n1"}
-        assert set(each.unsettled()) == {p for p in expected.values() if not p.ready}
+        assert set(each.unready_or_terminating()) == {p for p in expected.values() if not p.ready}
     assert state.store.pods.objects() == snapshot.all(Pod)
 
 
@@ -81,6 +81,6 @@ def test_a_deployment_that_is_not_simulated_ignores_the_pods_of_its_other_replic
     old = json.loads(json.dumps(new[1:]).replace(new[1]["metadata"]["name"], "web-older"))
     snapshot = cluster(node("n1"), new, old)
     waiting = next(iter(snapshot.all(Pod).values()))
-    pasted = replace(snapshot, unknown={(Pod, waiting.key): frozenset({"affinity"})})
+    pasted = replace(snapshot, unknown_fields={(Pod, waiting.key): frozenset({"affinity"})})
 
     assert Experiment.of(control_plane(scheduler()), pasted, waiting).outcome().reaches_goal

@@ -330,7 +330,7 @@ def test_change_of_a_stuck_rollout_can_be_rolled_back_to_the_running_revision() 
     report = upgrade(now(NODES, under_way("9", "")), images=[("", "app:3")])
 
     assert report.worst.undo is not None
-    assert (report.worst.undo.helps, report.worst.undo.target) == (True, "revision 1")
+    assert (report.worst.undo.helps, report.worst.undo.target_revision) == (True, "revision 1")
 
 
 def test_healthy_rollout_is_continued_and_not_restarted() -> None:

@@ -15,7 +15,9 @@ class ToySetController(RevisionController[ToySet]):
 
     def sync(self) -> None:
         item = self.item
-        labels = {REVISION_LABEL: self.record_revision(template_hash(item.template)).update}
+        labels = {
+            REVISION_LABEL: self.record_revision(template_hash(item.template)).update_revision
+        }
         pods = [live for live in self.world.store.pods_of(self.owner) if live.active]
         old = [live for live in pods if live not in self.updated_pods(pods)]
         for _ in range(item.replicas + bool(old) - len(pods)):

@@ -90,14 +90,14 @@ class NodeGroupSearch(Record):
 
     pod: Pod
     outcomes: OutcomeSimulator
-    """Simulates edits: `of` in full, and `quick_outcome` quickly, in only one order of events."""
+    """Simulates edits: `outcome_of` in full, and `quick_outcome` quickly, in only one order of events."""
 
     def run(self, suitable: Sequence[NodeGroupStatus]) -> GroupEdits:
         """Return the smallest edits that get the workload furthest; none if waiting does as well.
 
         `suitable` are the node groups whose nodes would suit the pod.
         """
-        baseline = self.outcomes.of((), self.pod)
+        baseline = self.outcomes.outcome_of((), self.pod)
         if baseline and not (baseline.stop and baseline.stop.code is StopCode.NO_NODE):
             return ()  # without any edit, it is not the lack of a node that stops the workload
         # This is an upper bound, since no pod needs more than one new node.
@@ -136,19 +136,21 @@ class NodeGroupSearch(Record):
         lower_bound = cast("GroupEdits", minimize_amounts(start, may_be_enough))
         enough = largest
         for extra_nodes in (0, 1, 2, 4):
-            raised = tuple(replace(edit, after=edit.after + extra_nodes) for edit in lower_bound)
+            raised = tuple(
+                replace(edit, nodes_after=edit.nodes_after + extra_nodes) for edit in lower_bound
+            )
             if is_enough(raised):
                 enough = raised
                 break
         return cast("GroupEdits", minimize_amounts(enough, is_enough))
 
     def _reaches_goal(self, edits: Edits) -> bool:
-        outcome = self.outcomes.of(edits, self.pod)
+        outcome = self.outcomes.outcome_of(edits, self.pod)
         return outcome is not None and outcome.reaches_goal
 
     def _progress_with(self, edits: Edits) -> tuple[int, ...]:
         """Return the `_progress` in a full simulation; empty, and so lowest, at the work limit."""
-        outcome = self.outcomes.of(edits, self.pod)
+        outcome = self.outcomes.outcome_of(edits, self.pod)
         return _progress(outcome) if outcome else ()
 
     def _estimate_maxima(self, largest: GroupEdits) -> GroupEdits:
@@ -162,13 +164,13 @@ class NodeGroupSearch(Record):
         own_keys = {pod.key for pod in pods if owner and pod.metadata.controller == owner}
         own_keys.add(self.pod.key)
         assert self.outcomes.control_plane.autoscaling is not None
-        plan = self.outcomes.control_plane.autoscaling.model_for(cluster).plans(pods)[0]
+        plan = self.outcomes.control_plane.autoscaling.model_for(cluster).scale_up_plans(pods)[0]
         # A simulated node has the name of its group in the label NODE_GROUP_LABEL.
         added_by_group = Counter(added.node.labels.get(NODE_GROUP_LABEL) for added in plan)
         used_groups = {
             added.node.labels.get(NODE_GROUP_LABEL)
             for added in plan
-            if own_keys.intersection(added.pods)
+            if own_keys.intersection(added.pod_keys)
         }
 
         edits = []
@@ -181,14 +183,14 @@ class NodeGroupSearch(Record):
                 part.health.cloud_provider_target + added_by_group[part.name] for part in edit.parts
             ]
             needed = sum(sizes) if edit.is_total else max(sizes)
-            if needed > edit.before:
-                edits.append(replace(edit, after=needed))
+            if needed > edit.nodes_before:
+                edits.append(replace(edit, nodes_after=needed))
         return tuple(edits)
 
     def _with_new_groups(self, edits: GroupEdits, max_size: int) -> GroupEdits:
         """Add groups in other zones or of larger nodes, as long as each helps more pods."""
         for _ in range(_MAX_NEW_GROUPS):
-            outcome = self.outcomes.of(edits, self.pod)
+            outcome = self.outcomes.outcome_of(edits, self.pod)
             if outcome is None or outcome.stop is None or outcome.not_checked:
                 break
             for new_group in self._new_groups(outcome.stop.pod, max_size):
@@ -214,17 +216,17 @@ class NodeGroupSearch(Record):
         # Each `node` is an edit that adds a changed copy of the existing node `node.copied_node`.
         for node in islice(node_copy_edits(pod, target_pools), _MAX_NEW_GROUPS * 2):
             pool = target_pools.all_pools.by_node[node.copied_node]
-            other_labels = dict(node.labels)
+            other_labels = dict(node.changed_labels)
             zone = other_labels.pop(ZONE, None)
             is_in_new_zone = zone is not None and zone not in pool.zones
             is_larger = bool(node.larger_resources)
-            if not (is_in_new_zone or is_larger) or other_labels or node.untainted:
+            if not (is_in_new_zone or is_larger) or other_labels or node.drops_taints:
                 continue
             if pool.autoscaler != CLUSTER_AUTOSCALER:
                 continue
             zone = zone or cluster.nodes[node.copied_node].labels.get(ZONE)
             new_node = node.for_zone(zone) if zone and len(pool.zones) > 1 else node
-            yield AddNodeGroup(pool.name, before=0, after=max_size, node=new_node)
+            yield AddNodeGroup(pool.name, nodes_before=0, nodes_after=max_size, node=new_node)
 
 
 def _progress(outcome: Outcome) -> tuple[int, ...]:

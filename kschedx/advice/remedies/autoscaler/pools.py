@@ -79,7 +79,7 @@ def _node_group_fixes(evidence: Evidence, scale_up: ScaleUp) -> dict[str, PoolFi
     if (
         evidence.waiting_simulations is None
         or pools_of(evidence.cluster).status is None
-        or scale_up.reason
+        or scale_up.pod_ignored_reason
     ):
         return {}
     from kschedx.advice.remedies.autoscaler.node_groups import NodeGroupSearch
@@ -101,7 +101,7 @@ def _node_group_fixes(evidence: Evidence, scale_up: ScaleUp) -> dict[str, PoolFi
     group = edits[0].group
     zonal_prefix = zonal_name(group, "")
     zonal_names = (
-        answer.name for answer in scale_up.answers if answer.name.startswith(zonal_prefix)
+        answer.name for answer in scale_up.group_answers if answer.name.startswith(zonal_prefix)
     )
     fix = Fix(edits).with_steps(steps_for_edits(edits, evidence.pod, evidence.cluster))
     return {next(zonal_names, group): PoolFixes((fix,))}
@@ -112,14 +112,16 @@ def pool_tolerations(scale_up: ScaleUp, cluster: ClusterView) -> Iterator[Edits]
 
     Nothing is yielded if one of the NodePools that the pod is meant for suits it already.
     """
-    if any(own_pool.suits for own_pool in scale_up.own_pools):
+    if any(own_pool.suits_pod for own_pool in scale_up.target_pools):
         return
-    for own_pool in scale_up.own_pools:
+    for own_pool in scale_up.target_pools:
         node_pool = cluster.snapshot.get(NodePool, own_pool.name) if own_pool.is_selected else None
         if not node_pool:
             continue
         taints = node_pool.spec.template.spec.taints
-        if untolerated := [taint for taint in taints if taint.key in own_pool.untolerated]:
+        if untolerated := [
+            taint for taint in taints if taint.key in own_pool.untolerated_taint_keys
+        ]:
             yield tuple(map(AddToleration, untolerated))
 
 
@@ -145,9 +147,9 @@ def advice_for_unsuitable_pool(scale_up: ScaleUpReport) -> str:
     if (pool := scale_up.unsuitable_pool) is None:
         return ""
     match pool.reason:
-        case Reason(why=Why.POD_LABEL_UNDEFINED, values={"label": label}):
+        case Reason(kind=Why.POD_LABEL_UNDEFINED, values={"label": label}):
             return f"Add a NodePool whose nodes have the label {label} that the pod requires"
-        case Reason(why=Why.NOT_FOR_SALE, values={"zones": (zone,), "offered": (_, *_)}):
+        case Reason(kind=Why.NOT_FOR_SALE, values={"zones": (zone,), "offered": (_, *_)}):
             # The pod needs one zone, and the NodePool's machines are offered only in others.
             return f"Let the EC2NodeClass of NodePool {pool.name} select a subnet in {zone}"
     return f"Change NodePool {pool.name}, or add one, so that its nodes suit the pod"

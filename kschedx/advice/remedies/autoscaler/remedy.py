@@ -4,7 +4,7 @@ A fix raises the limit of a node pool, widens the pool's requirements, or lets t
 pool's taints. `search.fixes` are the fixes that other remedies have found so far.
 `evidence.scale_up` is what the autoscaler would do, according to a replay or to its own events.
 
-A problem `is_foreseen` if it has not happened yet. A search `is_tested_with_change` if edits are
+A problem `is_predicted` if it has not happened yet. A search `is_tested_with_change` if edits are
 tested by simulating the user's whole change with them.
 """
 
@@ -41,7 +41,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
         return
     evidence = investigation.evidence
     for fix in _pool_changes(search, evidence):
-        tested = search.tested(replace(fix, repairs_cause=True))
+        tested = search.simulate_fix(replace(fix, repairs_cause=True))
         yield _with_room_to_roll(tested, search)
     yield from _toleration_for_pool(search, evidence)
     steps = node_group_steps(evidence, proposals_for(investigation).proposer)
@@ -77,10 +77,12 @@ def _pool_changes(search: RemedySearch, evidence: Evidence) -> Iterator[Fix]:
     """Yield the changes of pools, before their outcome for the workload is simulated."""
     if search.is_tested_with_change:
         return  # `new_nodes` sizes the pools for all pods that the change goes on to create
-    if not search.problem.is_foreseen:
+    if not search.problem.is_predicted:
         for fixes_of_pool in pool_fixes(evidence).values():
             yield from fixes_of_pool.items
-    elif search.outcomes and (autoscaling := search.outcomes.control_plane.autoscaling):
+    elif search.outcome_simulator and (
+        autoscaling := search.outcome_simulator.control_plane.autoscaling
+    ):
         cluster = search.cluster_with_all_pods
         yield from karpenter_pool_fixes(evidence.pod, cluster, autoscaling.model_for(cluster)).items
 
@@ -91,7 +93,7 @@ def _with_room_to_roll(fix: Fix, search: RemedySearch) -> Fix:
     # `next_rollout` is what stops the next rollout, and is None if nothing does.
     if not (fix.outcome and fix.outcome.next_rollout) or larger_edits == fix.edits:
         return fix
-    larger_fix = search.tested(replace(fix, edits=larger_edits).with_steps(()))
+    larger_fix = search.simulate_fix(replace(fix, edits=larger_edits).with_steps(()))
     is_better = (
         larger_fix.solves_problem and larger_fix.outcome and not larger_fix.outcome.next_rollout
     )
@@ -100,17 +102,17 @@ def _with_room_to_roll(fix: Fix, search: RemedySearch) -> Fix:
 
 def _toleration_for_pool(search: RemedySearch, evidence: Evidence) -> Iterator[Proposal]:
     """Yield a toleration with which no present node fits the pod, but the autoscaler adds one."""
-    if evidence.scale_up is None or not (evidence.autoscaler or search.problem.is_foreseen):
+    if evidence.scale_up is None or not (evidence.autoscaler or search.problem.is_predicted):
         return
     for fix in search.fixes:
         is_correction = fix.solves_problem and fix.edits[0].corrects_misspelling
-        if not fix.veto and (is_correction or fix.codes == (AddToleration.code,)):
+        if not fix.reason_to_avoid and (is_correction or fix.codes == (AddToleration.code,)):
             return  # an earlier fix already corrects a typo, or adds a toleration
 
     tolerations = pool_tolerations(evidence.scale_up.forecast, evidence.cluster)
     edits = next(filter(search.review.allows, tolerations), None)
     if edits and not forbidden_reason(edits, evidence.pod, evidence.cluster):
-        fix = search.tested(Fix(edits, repairs_cause=True))
+        fix = search.simulate_fix(Fix(edits, repairs_cause=True))
         if fix.solves_problem:
             yield fix
 

@@ -38,8 +38,8 @@ class FaultLocation(Record, dict=True):
     @cached_property
     def start_obstacles(self) -> list[StartObstacle]:
         """What keeps the pods of the issue's workloads from starting, such as a missing Secret."""
-        world = self.result.worst.world
-        owners = {Owner(*name.parts) for name in self.issue.objects}
+        world = self.result.worst_run.world
+        owners = {Owner(*name.as_tuple) for name in self.issue.objects}
         # A stuck command that names no workload may wait for any pod.
         concerns_all_pods = not owners and self.issue.code is RiskCode.STUCK
         pod_uids = {
@@ -56,7 +56,7 @@ class FaultLocation(Record, dict=True):
         return any(
             isinstance(refusal, SecurityRefusal)
             for analysis in self._rollouts_at_risk()
-            for refusal in analysis.run.refusals
+            for refusal in analysis.run_report.refusals
         )
 
     @cached_property
@@ -77,26 +77,31 @@ class FaultLocation(Record, dict=True):
         names = {segment.value for segment in segments if isinstance(segment, Where)}
         if self.issue.code is RiskCode.NO_RESTART and (restarts := self.result.restarts):
             # A pod that could not be replaced also points at its present node.
-            failures = (restarts.failing.get(Owner(*name.parts)) for name in self.issue.objects)
-            names.update(failure.old.node for failure in failures if failure)
+            failures = (
+                restarts.newly_failing.get(Owner(*name.as_tuple)) for name in self.issue.objects
+            )
+            names.update(failure.old_pod.node for failure in failures if failure)
         return names.union(address.name for address in objects if address)
 
     def has_object(self, name: ObjectName) -> bool:
         """Return whether an object of this name is involved in the issue."""
         return name.name in self.names
 
-    def has_part(self, part: ChangePart) -> bool:
+    def is_touched_by(self, part: ChangePart) -> bool:
         """Return whether a part of the change writes a field at fault, or an involved object.
 
         In the harmed or refused object itself, only the fields at fault count.
         """
         if RETENTION_POLICY in part.path:
             return self.issue.code is RiskCode.DATA_LOSS
-        if not self.has_object(part.name):
+        if not self.has_object(part.object_name):
             return False
-        if part.name not in (*self.issue.objects, *self._refused_objects):
+        if part.object_name not in (*self.issue.objects, *self._refused_objects):
             return True
-        return any(self._has_field(part.name, path) for path, _ in leaves_in(part.new, part.path))
+        return any(
+            self._has_field(part.object_name, path)
+            for path, _ in leaves_in(part.new_value, part.path)
+        )
 
     def faulty_fields_in(self, manifests: Mapping[ObjectName, Any]) -> Iterator[tuple[Path, Any]]:
         """Yield the path and the value of each field at fault that the manifests have."""
@@ -117,7 +122,9 @@ class FaultLocation(Record, dict=True):
 
     @property
     def _refused_objects(self) -> list[ObjectName]:
-        return [name for name, _ in self.issue.refused] if isinstance(self.issue, Risk) else []
+        return (
+            [name for name, _ in self.issue.refused_fields] if isinstance(self.issue, Risk) else []
+        )
 
     def _rollouts_at_risk(self) -> Iterator["RolloutAnalysis"]:
         for rollout in self.result.rollouts:
@@ -128,9 +135,9 @@ class FaultLocation(Record, dict=True):
     def _suspect_fields(self) -> list[SuspectField]:
         """The fields that may cause the issue, whether or not the change writes them."""
         origin = self.issue.origin
-        if origin and origin.suspects:
+        if origin and origin.suspect_fields:
             # Every stuck rollout suspects its strategy, so that tells nothing.
-            return [field for field in origin.suspects if field not in suspects.STRATEGY]
+            return [field for field in origin.suspect_fields if field not in suspects.STRATEGY]
 
         fields: list[SuspectField] = []
         for obstacle in self.start_obstacles:
@@ -140,7 +147,7 @@ class FaultLocation(Record, dict=True):
                 if write.name in self._refused_objects:
                     fields += suspects.fields_for_invalid(write.first_refusal)
         for analysis in self._rollouts_at_risk():
-            for refusal in analysis.run.refusals:
+            for refusal in analysis.run_report.refusals:
                 fields += suspects.fields_for_refusal(refusal)
             if analysis.pending_investigation:
                 fields += suspects.fields_for_diagnosis(

@@ -7,7 +7,7 @@ doubt that the assessment has found.
 
 A part without a `path` is a whole write or deletion. Its `treatment` says what the assessment makes
 of the field: the effect of a SIMULATED one is simulated, and an INERT one does not affect pods. The
-`mistakes` of a write are its fields that the API server refuses or drops.
+`fields_to_correct` of a write are its fields that the API server refuses or drops.
 """
 
 from bisect import bisect_left
@@ -75,15 +75,17 @@ class CorrectableChange(Record, dict=True):
     @property
     def after(self) -> Snapshot:
         """The cluster as the change leaves it."""
-        return self.result.worst.world.snapshot
+        return self.result.worst_run.world.snapshot
 
     @cached_property
     def _work_of_trial(self) -> int:
         """The units of work to charge for one reassessment, which sends all requests again."""
-        writes = {part.name: part.write for part in self.parts}.values()
+        writes = {part.object_name: part.write for part in self.parts}.values()
         work = 0
         for write in writes:
-            field_count = len(list(leaves_in(write.after.document))) if write.after.typed else 0
+            field_count = (
+                len(list(leaves_in(write.after.document))) if write.after.typed_object else 0
+            )
             work += max(Units.FIX_TRIED, Units.FIELD_CHECKED * field_count)
         return work
 
@@ -100,15 +102,17 @@ class CorrectableChange(Record, dict=True):
         They must be taken back together, as the API server refuses a mount without its volume.
         """
         parts = list(parts)
-        objects_with_volumes = {part.name for part in parts if "volumes" in part.path}
+        objects_with_volumes = {part.object_name for part in parts if "volumes" in part.path}
         included = {part.key for part in parts}
         for part in self.parts:
             is_mount = not _MOUNT_FIELDS.isdisjoint(part.path)
-            if is_mount and part.name in objects_with_volumes and part.key not in included:
+            if is_mount and part.object_name in objects_with_volumes and part.key not in included:
                 parts.append(part)
         return parts
 
-    def trial(self, corrections: Sequence[FieldCorrection], *, in_all_orders: bool) -> ChangeResult:
+    def assess_with(
+        self, corrections: Sequence[FieldCorrection], *, in_all_orders: bool
+    ) -> ChangeResult:
         """Assess the change with these corrections. The result is cached."""
         # A correction's repr hides its value, so the key has to add that.
         key = repr((in_all_orders, [(each, each.value) for each in corrections]))
@@ -138,45 +142,51 @@ class BlameSearch(Record, dict=True):
         issue = self.issue
         write = part.write
         if is_about_request(issue):  # a write is refused, or one of its fields is dropped
-            return bool(write.validation.mistakes) and self.at_fault.has_object(part.name)
+            return bool(write.validation.fields_to_correct) and self.at_fault.has_object(
+                part.object_name
+            )
         if issue.code is RiskCode.NO_ENDPOINTS:
             links_service_to_pods = not {"labels", "ports", "selector"}.isdisjoint(part.path)
-            return links_service_to_pods and self.at_fault.has_object(part.name)
+            return links_service_to_pods and self.at_fault.has_object(part.object_name)
         if part.path and part.treatment is Treatment.INERT:
             return False
-        if part.name in issue.objects:
+        if part.object_name in issue.objects:
             # The write or deletion of the harmed workload as a whole is too obvious to blame.
-            item = write.before.typed or write.after.typed
+            item = write.before.typed_object or write.after.typed_object
             return bool(part.path) or not isinstance(item, Workload | Pod)
-        if isinstance(write.after.typed, Workload) and issue.code is not RiskCode.DATA_LOSS:
+        if isinstance(write.after.typed_object, Workload) and issue.code is not RiskCode.DATA_LOSS:
             # Another workload can take the room, whatever its namespace.
             return part.treatment is Treatment.SIMULATED
 
-        role = role_of(write.named.kind, part.name.name) if write.named else KindRole.SIMULATED
+        role = (
+            role_of(write.requested_object.kind, part.object_name.name)
+            if write.requested_object
+            else KindRole.SIMULATED
+        )
         # Objects without a namespace, such as nodes, can affect every workload.
         namespaces = {"", *(name.namespace for name in issue.objects)}
-        is_in_scope = part.name.namespace in namespaces or not issue.objects
+        is_in_scope = part.object_name.namespace in namespaces or not issue.objects
         return is_in_scope and role in (KindRole.SIMULATED, KindRole.REFERRED_TO)
 
     def _rank(self, part: ChangePart) -> tuple[bool, ...]:
         """Return a sort key that puts the likeliest causes of the issue first."""
-        is_in_harmed_object = part.name in self.issue.objects
-        deletes_involved_object = part.is_deletion and self.at_fault.has_object(part.name)
+        is_in_harmed_object = part.object_name in self.issue.objects
+        deletes_involved_object = part.is_deletion and self.at_fault.has_object(part.object_name)
         has_wrong_name = is_in_harmed_object and part.path and self.change.wrong_names(part)
         return (
             not deletes_involved_object,
             not has_wrong_name,
-            not self.at_fault.has_part(part),
+            not self.at_fault.is_touched_by(part),
             not (is_in_harmed_object or part.is_deletion),
             part.treatment is not Treatment.SIMULATED,
-            isinstance(part.write.before.typed, Node),
+            isinstance(part.write.before.typed_object, Node),
         )
 
     def helps(self, corrections: Sequence[FieldCorrection]) -> bool:
         """Return whether the issue is gone if the change is made with these corrections."""
         # For an issue that occurs in every order of events, simulating one order is enough.
         occurs_in_every_order = isinstance(self.issue, Doubt) or self.issue.is_certain
-        trial = self.change.trial(corrections, in_all_orders=not occurs_in_every_order)
+        trial = self.change.assess_with(corrections, in_all_orders=not occurs_in_every_order)
         return is_issue_gone(self.issue, self.change.result.assessment, trial.assessment)
 
     def _is_gone_without(self, parts: Iterable[ChangePart]) -> bool:
@@ -193,12 +203,15 @@ class BlameSearch(Record, dict=True):
         tell that from a real cause, the parts are replaced by a plain restart.
         """
         are_all_in_template = all(
-            part.name in self.issue.objects and part.path[:2] == _TEMPLATE_PATH for part in parts
+            part.object_name in self.issue.objects and part.path[:2] == _TEMPLATE_PATH
+            for part in parts
         )
         if self.issue.code is not RiskCode.STUCK or not are_all_in_template:
             return False
         first = parts[0]
-        restart = FieldCorrection(first.name, first.line, _RESTARTED_AT, "2000-01-01T00:00:00Z")
+        restart = FieldCorrection(
+            first.object_name, first.line, _RESTARTED_AT, "2000-01-01T00:00:00Z"
+        )
         return not self.helps([*self._corrections_that_undo(parts), restart])
 
     def find_parts_to_blame(self, suspects: Sequence[ChangePart]) -> list[ChangePart]:
@@ -260,8 +273,10 @@ def is_issue_gone(issue: Issue, before: Assessment, after: Assessment) -> bool:
 
 def _is_same_problem(issue: Issue, other: Issue) -> bool:
     """Return whether `other` is the same issue, or one that would only take its place."""
-    if isinstance(issue, Risk) and issue.refused:  # any of its refusals that remains counts
-        return isinstance(other, Risk) and not set(issue.refused).isdisjoint(other.refused)
+    if isinstance(issue, Risk) and issue.refused_fields:  # any of its refusals that remains counts
+        return isinstance(other, Risk) and not set(issue.refused_fields).isdisjoint(
+            other.refused_fields
+        )
     if other.key == issue.key:
         return True
     if issue.code is RiskCode.REFUSED:

@@ -47,7 +47,7 @@ class ChangePart(Record):
     line: int = 0
     """The line of the user's script that sends the request."""
     path: Path = ()
-    old: Any = None
+    old_value: Any = None
     """The field's value before the change; None if the change adds the field."""
     is_old_known: bool = True
     """False for the part that stands for the fields whose earlier values the input lacks."""
@@ -56,20 +56,20 @@ class ChangePart(Record):
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
-        return f"ChangePart({self.name}, {self.line}, {self.path})"
+        return f"ChangePart({self.object_name}, {self.line}, {self.path})"
 
     @property
-    def name(self) -> ObjectName:
+    def object_name(self) -> ObjectName:
         return self.write.name
 
     @property
     def key(self) -> tuple[ObjectName, int, Path]:
-        return self.name, self.line, self.path
+        return self.object_name, self.line, self.path
 
     @property
-    def new(self) -> Any:
+    def new_value(self) -> Any:
         """The field's value after the change; None if the change removes the field."""
-        manifest = self.write.named and self.write.named.manifest
+        manifest = self.write.requested_object and self.write.requested_object.manifest
         # What the server cannot read is missing from `after`, so only the manifest has it.
         is_malformed = self.write.validation.is_malformed
         has_unreadable_fields = is_malformed or bool(_unreadable_fields(self.write))
@@ -82,8 +82,8 @@ class ChangePart(Record):
 
         A value that gets quotes keeps its spelling in the file, such as "yes" or "1.10".
         """
-        requoted = with_other_quotes(self.new)
-        file = self.write.named and self.write.named.file
+        requoted = with_other_quotes(self.new_value)
+        file = self.write.requested_object and self.write.requested_object.file
         if not (file and isinstance(requoted, str)):
             return requoted
         all_documents = documents(file.text, file.name, as_written=True)
@@ -98,13 +98,13 @@ class ChangePart(Record):
 
     @property
     def is_addition(self) -> bool:
-        return self.old is None and self.renamed is None
+        return self.old_value is None and self.renamed is None
 
     @property
     def is_typo(self) -> bool:
         """Whether the new value looks like a misspelling of the old one."""
-        old = self.old
-        new = self.new
+        old = self.old_value
+        new = self.new_value
         return (
             isinstance(old, str) and isinstance(new, str) and bool(likely_intended_name(new, [old]))
         )
@@ -117,7 +117,7 @@ class ChangePart(Record):
     @property
     def treatment(self) -> Treatment:
         """What the assessment makes of this field, such as whether its effect is simulated."""
-        default = Treatment.SIMULATED if self.write.after.typed else Treatment.ASSUMED
+        default = Treatment.SIMULATED if self.write.after.typed_object else Treatment.ASSUMED
         return treatment_at(schema_in(self.write.after.document), self.path, default)
 
     @property
@@ -126,14 +126,16 @@ class ChangePart(Record):
         return any(
             mistake.fault is ValidationFault.UNKNOWN_FIELD
             and _is_within(self.path, path_from_segments(mistake.path))
-            for mistake in self.write.validation.mistakes
+            for mistake in self.write.validation.fields_to_correct
         )
 
     def schema_at(self, path: Path) -> Schema:
         """Return the schema of a field of the part's object."""
         schema = schema_in(self.write.after.document)
         for segment in path:
-            schema = schema.item if is_list_segment(segment) else schema.of(segment)
+            schema = (
+                schema.item_schema if is_list_segment(segment) else schema.field_schema(segment)
+            )
         return schema
 
     def value_as_text(self, value: Any) -> str:
@@ -143,33 +145,33 @@ class ChangePart(Record):
 
     def may_show(self, value: Any) -> bool:
         """Return whether a value of this field can be printed, as nothing in it may be secret."""
-        named = self.write.named
+        named = self.write.requested_object
         is_malformed = self.write.validation.is_malformed
-        if is_malformed and isinstance(self.new, bool) and not (named and named.file):
+        if is_malformed and isinstance(self.new_value, bool) and not (named and named.file):
             return False  # it is not known whether the user wrote true, yes or on
         document = self.write.after.document or dict((named and named.manifest) or {})
         return all(is_safe_to_show(document, *leaf) for leaf in leaves_in(value, self.path))
 
     def undoing_corrections(self) -> tuple[FieldCorrection, ...]:
         """Return the corrections that undo this part. A renamed key also gets its old name back."""
-        restore = FieldCorrection(self.name, self.line, self.path, self.old)
+        restore = FieldCorrection(self.object_name, self.line, self.path, self.old_value)
         if self.renamed is None:
             return (restore,)
         return replace(restore, path=self.renamed.path, value=self.renamed.old), restore
 
     def children(self) -> list[Self]:
         """Return a part for each field of an added mapping. One of them alone may be to blame."""
-        new = self.new
+        new = self.new_value
         if not (isinstance(new, dict) and self.path and self.is_addition):
             return []
         return [replace(self, path=(*self.path, key)) for key in new]
 
     def wrong_names(self, cluster: Snapshot) -> Iterator[NamingField]:
         """Yield the part's new values that should name something in the cluster, but do not."""
-        old_leaves = set(leaves_in(self.old, self.path))
-        for path, value in leaves_in(self.new, self.path):
+        old_leaves = set(leaves_in(self.old_value, self.path))
+        for path, value in leaves_in(self.new_value, self.path):
             naming_field = NamingField(
-                self.write.after.document, path, self.name.namespace, cluster
+                self.write.after.document, path, self.object_name.namespace, cluster
             )
             if (path, value) not in old_leaves and naming_field.is_dangling:
                 yield naming_field
@@ -179,21 +181,21 @@ class ChangePart(Record):
 
         That value is empty unless the server's message lists a similar one.
         """
-        mistakes = self.write.validation.mistakes
+        mistakes = self.write.validation.fields_to_correct
         refusals = [(path_from_segments(mistake.path), mistake.why) for mistake in mistakes]
         in_part = [(path, why) for path, why in refusals if path and _is_within(path, self.path)]
         charge_ahead(Units.FIELD_PASSED * len(refusals) * (len(in_part) + 1))
         for path, why in in_part:
             refused = self.subpart_at(path)
-            value = refused.new
+            value = refused.new_value
             # The allowed values are the message's capitalized words, such as Recreate or TCP.
             allowed = set(re.findall(r"[A-Z][a-z]\w+|\b[A-Z]{3,}", why)) - {str(value)}
             yield refused, likely_intended_name(value, allowed) if isinstance(value, str) else ""
 
     def subpart_at(self, path: Path) -> Self:
         """Return the part for a field within this one."""
-        old = field_at(self.old, path[len(self.path) :])
-        return self if path == self.path else replace(self, path=path, old=old, renamed=None)
+        old = field_at(self.old_value, path[len(self.path) :])
+        return self if path == self.path else replace(self, path=path, old_value=old, renamed=None)
 
 
 def path_from_segments(segments: Sequence[str | int]) -> Path:
@@ -248,7 +250,7 @@ def _split(whole: ChangePart) -> list[ChangePart]:
     segment_count = sum(len(change.path) for change in write.changes)
     charge_ahead(Units.FIELD_PASSED * segment_count * len(write.changes))
     paths = dict.fromkeys(_path_of_part(change, write) for change in write.changes)
-    changed = [replace(whole, path=path, old=_old_value(path, write)) for path in paths]
+    changed = [replace(whole, path=path, old_value=_old_value(path, write)) for path in paths]
     parts = _with_renamed_keys(changed)
     if not write.is_fully_compared:
         # The request may also change fields whose earlier values are not known.
@@ -264,7 +266,7 @@ def _unreadable_fields(write: Write) -> list[InvalidField]:
     """
     return [
         mistake
-        for mistake in write.validation.mistakes
+        for mistake in write.validation.fields_to_correct
         if mistake.meant or mistake.is_superfluous or mistake.fault is ValidationFault.UNKNOWN_FIELD
     ]
 
@@ -273,7 +275,7 @@ def script_parts(run: SimulatedScript) -> list[ChangePart]:
     """Return the parts of all requests that a script sends, also of those that are refused."""
     return [
         part
-        for end in run.ends
+        for end in run.command_ends
         for write in end.request.sent_writes
         for part in parts_of(write, end.command.line)
     ]
@@ -298,7 +300,7 @@ def _path_of_part(change: FieldChange, write: Write) -> Path:
         path = change.path[:length]
         # In a list, these are the fields that identify an item, such as a container's name.
         merge_keys = schema.keys
-        schema = schema.item if is_list_segment(segment) else schema.of(segment)
+        schema = schema.item_schema if is_list_segment(segment) else schema.field_schema(segment)
         inner_changes = _changes_within(path, write)
         if is_list_segment(segment):
             old_list = field_at(write.before.document, path[:-1]) or ()
@@ -335,13 +337,13 @@ def _with_renamed_keys(parts: Sequence[ChangePart]) -> list[ChangePart]:
     part_by_path = {part.path: part for part in parts}
     for parent in {path[:-1] for path in part_by_path}:
         siblings = [part for part in parts if part.path[:-1] == parent]
-        removed = [part for part in siblings if part.new is None]
-        added = [part for part in siblings if part.old is None]
+        removed = [part for part in siblings if part.new_value is None]
+        added = [part for part in siblings if part.old_value is None]
         # The fields of a pod's spec have nothing to do with each other, unless one is misspelt.
         is_in_pod_spec = parent[-len(_POD_SPEC_PATH) :] == _POD_SPEC_PATH
         is_pair = len(removed) == len(added) == 1 and removed[0] is not added[0]
         if is_pair and (added[0].is_unknown_field or not is_in_pod_spec):
             del part_by_path[removed[0].path]
-            renamed = FieldChange(removed[0].path, removed[0].old, None)
+            renamed = FieldChange(removed[0].path, removed[0].old_value, None)
             part_by_path[added[0].path] = replace(added[0], renamed=renamed)
     return list(part_by_path.values())

@@ -24,11 +24,11 @@ if TYPE_CHECKING:
 class CorrectionResult(Record):
     """The parts of a change that are to blame for one issue, and the fixes that correct them."""
 
-    blamed: tuple[BlamedPart, ...] = ()
+    blamed_parts: tuple[BlamedPart, ...] = ()
     """The parts to blame, as reports show them."""
     mistake_fixes: tuple[Fix, ...] = ()
     """The fixes that correct a mistake. They come before all other fixes."""
-    take_back: Callable[[], Sequence[Fix]] | None = None
+    test_leaving_out: Callable[[], Sequence[Fix]] | None = None
     """A function that tests leaving out the blamed parts, if they are no mistakes; else None.
 
     It returns the fix if that works. The test is put off because it simulates the whole change
@@ -36,7 +36,7 @@ class CorrectionResult(Record):
     """
     blocks_other_command: bool = False
     """Whether the blamed parts are not in workloads, and get another command stuck."""
-    parts: tuple[ChangePart, ...] = ()
+    corrected_parts: tuple[ChangePart, ...] = ()
     """The parts that the first fix changes, in all objects."""
     corrects_typo: bool = False
     """Whether the first fix writes what the author meant, instead of taking a part back."""
@@ -50,10 +50,10 @@ class CorrectionResult(Record):
         For example, the author may really want a new key of a Secret, and only has to create it.
         """
         blames_only_fields = all(
-            part.path and part.name.kind not in CONFIG_KINDS for part in self.parts
+            part.path and part.object_name.kind not in CONFIG_KINDS for part in self.corrected_parts
         )
         return bool(self.mistake_fixes) and not self.corrects_typo and blames_only_fields
 
     def is_about(self, issue: Issue) -> bool:
         """Return whether a blamed part is in one of the issue's objects."""
-        return any(part.name in issue.objects for part in self.parts)
+        return any(part.object_name in issue.objects for part in self.corrected_parts)

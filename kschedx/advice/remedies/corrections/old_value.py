@@ -15,7 +15,7 @@ def keep_old_value(*notes: Row) -> Fix:
     step = ManualStep(
         "Keep the old value",
         notes,
-        result="the API server accepts the manifest",
+        expected_result="the API server accepts the manifest",
         remedy=RemedyKind.ROLLBACK,
         repairs_cause=True,
     )

@@ -38,7 +38,7 @@ def refusals_with_fixes(
 
 def workarounds_in(plan: ApplyPlan, control_plane: ControlPlane | None) -> Mapping[ObjectName, Fix]:
     """Return a simulated workaround for each refused workload; none without a control plane."""
-    if control_plane is None or not any(target.refused for target in plan.targets):
+    if control_plane is None or not any(target.refused_fields for target in plan.targets):
         return {}
     from kschedx.advice.remedies.corrections.workarounds import workarounds
 
@@ -64,7 +64,7 @@ def _manual_fix(refused: InvalidField) -> Fix | None:
         advice.action,
         tuple(row for row in rows if row.text),
         kubectl(*advice.kubectl_arguments) if advice.kubectl_arguments else NO_COMMAND,
-        result="the API server accepts the manifest",
+        expected_result="the API server accepts the manifest",
         remedy=RemedyKind.CORRECT_VALUE,
     )
     drawbacks = (advice.harm,) if advice.harm else ()
@@ -99,7 +99,7 @@ def combine_workarounds(
     """
     first = workarounds[0]
     if not is_whole:
-        first = first.in_doubt().with_trial(still_at_risk=1)
+        first = first.marked_uncertain().with_trial(still_at_risk=1)
     if len(workarounds) == 1:
         return first
 

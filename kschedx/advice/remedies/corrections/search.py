@@ -76,7 +76,7 @@ def may_be_corrected(issue: Issue) -> bool:
 def _has_several_obstacles(issue: Issue) -> bool:
     """Return whether the issue is that new pods have several obstacles, all from their template."""
     obstacles = issue.obstacles if isinstance(issue, Risk) else ()
-    return len(obstacles) > 1 and all(obstacle.parts for obstacle in obstacles)
+    return len(obstacles) > 1 and all(obstacle.blamed_template_parts for obstacle in obstacles)
 
 
 def corrections_for(
@@ -128,7 +128,10 @@ class _Search(Record):
                 fix = tested.candidate
                 parts = self._parts_of(tested)
                 result = CorrectionResult(
-                    tuple(map(blamed_part, parts)), (fix,), parts=parts, corrects_typo=True
+                    tuple(map(blamed_part, parts)),
+                    (fix,),
+                    corrected_parts=parts,
+                    corrects_typo=True,
                 )
                 yield result
                 break
@@ -151,27 +154,27 @@ class _Search(Record):
     ) -> Iterator[CorrectionResult]:
         """Yield `result` with the parts to blame, and then with a fix that takes them back."""
         blame = self.blame
-        suspects = list(result.parts or blame.suspects)
+        suspects = list(result.corrected_parts or blame.suspects)
         # If the change is a single deliberate value, the answer has named that already.
         treatments = [part.treatment for part in blame.change.parts]
         is_single_value = treatments == [Treatment.SIMULATED]
         is_narrow = only_mistakes and not _has_several_obstacles(blame.issue)
         if is_narrow or is_single_value or isinstance(blame.issue, Doubt):
             suspects = [part for part in suspects if self._is_mistake(part)]
-        if result.parts and all(part.is_addition for part in suspects):
+        if result.corrected_parts and all(part.is_addition for part in suspects):
             return  # the misspelling is corrected, and there is no earlier value to go back to
         parts = blame.find_parts_to_blame(suspects)
         if not parts:
             return
         # With several obstacles, no other single fix keeps the purpose of the whole change.
         is_mistake = all(map(self._is_mistake, parts)) or _has_several_obstacles(blame.issue)
-        if not (is_mistake or result.parts) and blame.is_stuck_with_restart(parts):
+        if not (is_mistake or result.corrected_parts) and blame.is_stuck_with_restart(parts):
             return  # any rollout would get stuck, so these parts are not to blame
 
         parts.sort(key=lambda part: not part.path)  # fields come before whole requests
-        blamed_parts = result.parts or tuple(parts)
+        blamed_parts = result.corrected_parts or tuple(parts)
         blamed = tuple(blamed_part(self._narrow_to_wrong_field(part)) for part in blamed_parts)
-        result = replace(result, parts=blamed_parts, blamed=blamed)
+        result = replace(result, corrected_parts=blamed_parts, blamed_parts=blamed)
         yield result
         if is_mistake:
             yield from self._put_back(result, parts)
@@ -182,7 +185,7 @@ class _Search(Record):
         are_all_blamed = len(obstacles) > 1 and all(each.culprit for each in obstacles)
         if holds_up_other or are_all_blamed or self._may_be_left_out(parts):
             take_back = partial(self._test_leaving_out, parts)
-            yield replace(result, take_back=take_back, blocks_other_command=holds_up_other)
+            yield replace(result, test_leaving_out=take_back, blocks_other_command=holds_up_other)
 
     def _may_be_left_out(self, parts: Sequence[ChangePart]) -> bool:
         """Return whether the change is still worth making without these parts.
@@ -192,7 +195,9 @@ class _Search(Record):
         """
         if self.blame.issue.code is RiskCode.REFUSED:
             return False
-        if any(part.is_deletion or isinstance(part.write.before.typed, Node) for part in parts):
+        if any(
+            part.is_deletion or isinstance(part.write.before.typed_object, Node) for part in parts
+        ):
             return False
         # The effect of leaving out a field is known only if that field is simulated.
         if any(part.treatment is not Treatment.SIMULATED for part in parts):
@@ -225,19 +230,19 @@ class _Search(Record):
         if tested is None or any(map(tested.writes_same_as, result.mistake_fixes)):
             return
         volume_fixes = keep_volumes(parts, self.blame.change)
-        blamed = result.parts
+        blamed = result.corrected_parts
         if not result.mistake_fixes:
             blamed = tuple(map(self._narrow_to_wrong_field, self._parts_of(tested)))
         yield replace(
             result,
             mistake_fixes=(*result.mistake_fixes, tested.candidate, *volume_fixes),
-            parts=blamed,
+            corrected_parts=blamed,
         )
 
     def _blocks_other_command(self, parts: Sequence[ChangePart]) -> bool:
         """Return whether the parts are not in workloads, and get another command stuck."""
         changes_workload = any(
-            isinstance(part.write.after.typed or part.write.before.typed, Workload)
+            isinstance(part.write.after.typed_object or part.write.before.typed_object, Workload)
             for part in parts
         )
         return self.blame.issue.code is RiskCode.STUCK and not changes_workload
@@ -252,26 +257,30 @@ class _Search(Record):
         if isinstance(issue, Doubt):  # the new name may well exist
             return part.is_typo
         if not part.path:  # a whole write or deletion
-            old = part.write.before.typed
+            old = part.write.before.typed_object
             is_deliberate_kind = isinstance(old, Namespace | Node | Pod | Workload)
-            return (part.is_deletion and not is_deliberate_kind) or part.name.kind in CONFIG_KINDS
+            return (
+                part.is_deletion and not is_deliberate_kind
+            ) or part.object_name.kind in CONFIG_KINDS
         # A change of an immutable field may be wanted, and a workaround can make it.
         if issue.topic is RiskTopic.IMMUTABLE_FIELD:
             return part.is_typo or (not part.is_addition and bool(change.wrong_names(part)))
         if (
             is_about_request(issue)
             or issue.code is RiskCode.NO_ENDPOINTS
-            or part.name.kind in CONFIG_KINDS
+            or part.object_name.kind in CONFIG_KINDS
         ):
             return True
-        if isinstance(part.write.before.typed, Node):
+        if isinstance(part.write.before.typed_object, Node):
             return part.is_typo
         if change.wrong_names(part):
             # A new reference may be right, and only its object is yet to be created.
             return not part.is_addition
         at_fault = self.blame.at_fault
-        breaks_pod_security = at_fault.is_refused_by_pod_security and part.name in issue.objects
-        loses_data = issue.code is RiskCode.DATA_LOSS and at_fault.has_part(part)
+        breaks_pod_security = (
+            at_fault.is_refused_by_pod_security and part.object_name in issue.objects
+        )
+        loses_data = issue.code is RiskCode.DATA_LOSS and at_fault.is_touched_by(part)
         if breaks_pod_security or (loses_data and RETENTION_POLICY in part.path):
             return True
         # Fields such as securityContext can keep a pod from running, whatever room there is.
@@ -298,18 +307,22 @@ class _Search(Record):
         A misspelling is corrected in all the places in which the change has it.
         """
         by_misspelling: dict[_Misspelling, list[ReplacedPart]] = {}
-        deleted_names = {part.name.name for part in self.blame.change.parts if part.is_deletion}
+        deleted_names = {
+            part.object_name.name for part in self.blame.change.parts if part.is_deletion
+        }
         for part in self._related_parts():
             corrections = list(_correct_refused_fields(part))
-            if not part.write.validation.mistakes:
+            if not part.write.validation.fields_to_correct:
                 corrections += self._correct_wrong_names(part, deleted_names)
             for misspelling, replacement in corrections:
                 by_misspelling.setdefault(misspelling, []).append(replacement)
 
-        involved = {part.name for part in self.blame.suspects}.union(self.blame.issue.objects)
+        involved = {part.object_name for part in self.blame.suspects}.union(
+            self.blame.issue.objects
+        )
         groups = []
         for group in by_misspelling.values():
-            if any(replacement.part.name in involved for replacement in group):
+            if any(replacement.part.object_name in involved for replacement in group):
                 groups.append(group)
         yield from groups
         if len(groups) > 1:
@@ -327,9 +340,11 @@ class _Search(Record):
                 continue
             path, value = intended
             wrong_field = part.subpart_at(wrong.path)
-            corrections = [FieldCorrection(part.name, part.line, path, value)]
+            corrections = [FieldCorrection(part.object_name, part.line, path, value)]
             if path != wrong.path:  # the key of a label is misspelt, so that key is removed
-                corrections.append(FieldCorrection(part.name, part.line, wrong_field.path, None))
+                corrections.append(
+                    FieldCorrection(part.object_name, part.line, wrong_field.path, None)
+                )
             misspelling = (wrong.value, _without_list_items(path)[-1:], value)
             yield misspelling, ReplacedPart(wrong_field, tuple(corrections))
 
@@ -355,16 +370,21 @@ class _Search(Record):
     def _raised_limits(self) -> Iterator[ReplacedPart]:
         """Yield a higher limit for each request that the change has raised above its limit."""
         for part in self.blame.suspects:
-            if not part.write.validation.mistakes or part.path[-3:-1] != ("resources", "requests"):
+            if not part.write.validation.fields_to_correct or part.path[-3:-1] != (
+                "resources",
+                "requests",
+            ):
                 continue
             resource = part.path[-1]
             limit_path = (*part.path[:-2], "limits", resource)
             limit = ChangePart(part.write, part.line, limit_path)
             # The write is refused, so either value may be no quantity at all.
-            if not (is_quantity(part.new) and is_quantity(limit.new)):
+            if not (is_quantity(part.new_value) and is_quantity(limit.new_value)):
                 continue
-            if raised_limits({resource: part.new}, {resource: limit.new}):
-                correction = FieldCorrection(part.name, part.line, limit_path, part.new)
+            if raised_limits({resource: part.new_value}, {resource: limit.new_value}):
+                correction = FieldCorrection(
+                    part.object_name, part.line, limit_path, part.new_value
+                )
                 yield ReplacedPart(limit, (correction,))
 
     def _related_parts(self) -> Iterator[ChangePart]:
@@ -378,10 +398,13 @@ class _Search(Record):
         namespaces = {name.namespace for name in self.blame.issue.objects}
         for part in change.parts:
             is_claim = (
-                part.name.kind == "PersistentVolumeClaim" and part.name.namespace in namespaces
+                part.object_name.kind == "PersistentVolumeClaim"
+                and part.object_name.namespace in namespaces
             )
-            is_near_harm = part.write.after.typed and (part.name in harmed or is_claim)
-            if part.write.validation.mistakes or is_near_harm:
+            is_near_harm = part.write.after.typed_object and (
+                part.object_name in harmed or is_claim
+            )
+            if part.write.validation.fields_to_correct or is_near_harm:
                 yield part
 
     def _with_same_changes(self, parts: Sequence[ChangePart]) -> list[ChangePart]:
@@ -389,13 +412,13 @@ class _Search(Record):
 
         Also add those that get the same refused value in any field, as from one value of a chart.
         """
-        changed_objects = {part.name for part in parts}
+        changed_objects = {part.object_name for part in parts}
         known_keys = {part.key for part in parts}
         alike = list(parts)
         for other in self._related_parts():
             if other.key in known_keys or not other.is_old_known:
                 continue
-            is_in_other_object = other.name not in changed_objects
+            is_in_other_object = other.object_name not in changed_objects
             if any(
                 (is_in_other_object and _is_same_change(part, other))
                 or _is_same_refused_value(part, other)
@@ -414,7 +437,7 @@ class _Search(Record):
         change = self.blame.change
         issue = self.blame.issue
         corrections = [correction for each in replacements for correction in each.corrections]
-        trial = change.trial(corrections, in_all_orders=True)
+        trial = change.assess_with(corrections, in_all_orders=True)
         if not is_issue_gone(issue, change.result.assessment, trial.assessment):
             return None
         self.tried.append(TriedCorrection(kind, replacements, issue, change.result, trial))
@@ -423,17 +446,17 @@ class _Search(Record):
     def _parts_of(self, tried: TriedCorrection) -> tuple[ChangePart, ...]:
         """Return the parts that a correction replaces, beginning with those behind this issue."""
         parts = (each.part for each in tried.replacements)
-        return tuple(sorted(parts, key=lambda part: not self.blame.at_fault.has_part(part)))
+        return tuple(sorted(parts, key=lambda part: not self.blame.at_fault.is_touched_by(part)))
 
 
 def _is_raised_by_slip(limit: ReplacedPart) -> bool:
     """Return whether a limit would rise so far that nobody is likely to have meant its request."""
-    return to_nano(limit.corrections[0].value) >= _SLIP_FACTOR * to_nano(limit.part.new)
+    return to_nano(limit.corrections[0].value) >= _SLIP_FACTOR * to_nano(limit.part.new_value)
 
 
 def _correct_refused_fields(part: ChangePart) -> Iterator[tuple[_Misspelling, ReplacedPart]]:
     """Yield the corrections of a part's refused keys, and then those of its refused values."""
-    removal = FieldCorrection(part.name, part.line, part.path)
+    removal = FieldCorrection(part.object_name, part.line, part.path)
     for replacement in _correct_key_or_quotes(part):
         if replacement.corrections == (removal,):
             yield (), replacement  # all superfluous fields are left out together
@@ -442,25 +465,29 @@ def _correct_refused_fields(part: ChangePart) -> Iterator[tuple[_Misspelling, Re
             yield (part.path[-1], right_key), replacement
     for refused, allowed_value in part.refused_fields():
         if allowed_value:
-            correction = FieldCorrection(part.name, part.line, refused.path, allowed_value)
-            yield (refused.new, allowed_value), ReplacedPart(refused, (correction,))
+            correction = FieldCorrection(part.object_name, part.line, refused.path, allowed_value)
+            yield (refused.new_value, allowed_value), ReplacedPart(refused, (correction,))
 
 
 def _correct_key_or_quotes(part: ChangePart) -> Iterator[ReplacedPart]:
     """Yield a refused field of a manifest with its right name, place or quotes, or left out."""
     # A correction without a value leaves the field out.
-    removal = FieldCorrection(part.name, part.line, part.path)
-    for refusal in part.write.validation.mistakes:
+    removal = FieldCorrection(part.object_name, part.line, part.path)
+    for refusal in part.write.validation.fields_to_correct:
         if path_from_segments(refusal.path) != part.path:
             continue
         if refusal.is_superfluous:
             yield ReplacedPart(part, (removal,))
-        elif refusal.meant and part.new is not None:
-            intended = replace(removal, path=path_from_segments(refusal.meant), value=part.new)
+        elif refusal.meant and part.new_value is not None:
+            intended = replace(
+                removal, path=path_from_segments(refusal.meant), value=part.new_value
+            )
             if intended.path == part.path:  # the place is right, so the quotes are wrong
                 yield ReplacedPart(part, (replace(intended, value=part.requoted_value),))
             else:
-                value = with_known_keys(part.new, intended.path[-1], part.schema_at(intended.path))
+                value = with_known_keys(
+                    part.new_value, intended.path[-1], part.schema_at(intended.path)
+                )
                 yield ReplacedPart(part, (replace(intended, value=value), removal))
 
 
@@ -471,13 +498,16 @@ def _is_same_change(part: ChangePart, other: ChangePart) -> bool:
     """
     if not part.path or _without_list_items(part.path) != _without_list_items(other.path):
         return False
-    adds_list = part.is_addition and other.is_addition and isinstance(part.new, list)
-    return adds_list or part.new == other.new
+    adds_list = part.is_addition and other.is_addition and isinstance(part.new_value, list)
+    return adds_list or part.new_value == other.new_value
 
 
 def _is_same_refused_value(part: ChangePart, other: ChangePart) -> bool:
     """Return whether two parts replace the same value with the same one, and both are refused."""
-    if part.old is None or (part.old, part.new) != (other.old, other.new):
+    if part.old_value is None or (part.old_value, part.new_value) != (
+        other.old_value,
+        other.new_value,
+    ):
         return False
     return all(next(each.refused_fields(), None) for each in (part, other))
 

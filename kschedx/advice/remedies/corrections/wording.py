@@ -86,7 +86,7 @@ class ReplacedPart(Record):
             return f"write {part.field} {in_or_without} quotes in"
         if not self.value:  # too long or too secret to print
             return f"keep the earlier {part.field} of"
-        back = " back" if correction.value == part.old else ""
+        back = " back" if correction.value == part.old_value else ""
         return f"set {part.field}{back} to {self.value} in"
 
     @property
@@ -96,10 +96,10 @@ class ReplacedPart(Record):
         No simulation shows it: the API server makes such a volume an emptyDir, and the pods start.
         """
         part = self.part
-        manifest = part.write.named and part.write.named.manifest
+        manifest = part.write.requested_object and part.write.requested_object.manifest
         if not (manifest and part.is_unknown_field and "volumes" in part.path):
             return ""
-        corrected = apply_field_corrections(dict(manifest), part.name, self.corrections)
+        corrected = apply_field_corrections(dict(manifest), part.object_name, self.corrections)
         volume = field_at(corrected, part.path[: part.path.index("volumes") + 2])
         if isinstance(volume, dict) and volume.keys() == {"name"}:
             return f"volume {volume['name']} then has no source, so it is an empty folder"
@@ -122,28 +122,30 @@ class ReplacedPart(Record):
 
 def _added_volumes(part: ChangePart) -> str:
     """Return words such as "the volume logs" if the part adds a list of volumes; else empty."""
-    volumes = part.new if part.path[-1] == "volumes" and isinstance(part.new, list) else ()
+    volumes = (
+        part.new_value if part.path[-1] == "volumes" and isinstance(part.new_value, list) else ()
+    )
     names = [str(field_at(volume, ("name",))) for volume in volumes]
     return f"the {noun_and_names('volume', names)}" if names else ""
 
 
 def blamed_part(part: ChangePart) -> BlamedPart:
     """Return the part as reports show it, with a description of what it changes."""
-    message = _describe_part(part, f"{part.field} of {part.name}")
+    message = _describe_part(part, f"{part.field} of {part.object_name}")
     short_message = _describe_part(part, part.field)
-    return BlamedPart(part.line, part.name, format_path(part.path), message, short_message)
+    return BlamedPart(part.line, part.object_name, format_path(part.path), message, short_message)
 
 
 def _describe_part(part: ChangePart, field: str) -> str:
     """Return words such as "changes replicas from 2 to 3". `field` names the part's field."""
     if not part.path:
-        return f"{'deletes' if part.is_deletion else 'writes'} {part.name}"
-    if part.new is None:
+        return f"{'deletes' if part.is_deletion else 'writes'} {part.object_name}"
+    if part.new_value is None:
         return f"removes {field}"
-    old = part.value_as_text(part.old)
-    new = part.value_as_text(part.new)
-    if part.old is None or not (old and new):
-        verb = "sets" if part.old is None else "changes"
+    old = part.value_as_text(part.old_value)
+    new = part.value_as_text(part.new_value)
+    if part.old_value is None or not (old and new):
+        verb = "sets" if part.old_value is None else "changes"
         return f"{verb} {field} to {new}" if new else f"{verb} {field}"
     return f"changes {field} from {old} to {new}"
 
@@ -171,10 +173,15 @@ def blame_rows(
         if len(alike) > 1:
             what = f"{first.short_message} in {_objects_in_words(alike)}"
         yield Row(
-            Label.CAUSE, f"{subject} {what}", is_detail=index >= _MAX_CAUSES, is_computed=True
+            Label.CAUSE,
+            f"{subject} {what}",
+            is_detail=index >= _MAX_CAUSES,
+            is_from_simulation=True,
         )
         for part in alike if len(alike) > 1 else ():
-            yield Row(Label.CAUSE, f"{subject} {part.message}", is_detail=True, is_computed=True)
+            yield Row(
+                Label.CAUSE, f"{subject} {part.message}", is_detail=True, is_from_simulation=True
+            )
 
 
 def _objects_in_words(blamed: Sequence[BlamedPart]) -> str:
@@ -231,15 +238,15 @@ class TriedCorrection(FixContext):
 
     def _by_object(self) -> Iterator[list[ReplacedPart]]:
         """Yield the replacements in each object."""
-        for name in dict.fromkeys(each.part.name for each in self.replacements):
-            yield [each for each in self.replacements if each.part.name == name]
+        for name in dict.fromkeys(each.part.object_name for each in self.replacements):
+            yield [each for each in self.replacements if each.part.object_name == name]
 
 
 def _rollout_of(issue: Issue, result: ChangeResult) -> SimulatedRollout | None:
     """Return the worst-case rollout of the first of the issue's workloads that has one."""
-    rollout_by_owner = {rollout.worst.owner: rollout.worst for rollout in result.rollouts}
+    rollout_by_owner = {rollout.worst_run.owner: rollout.worst_run for rollout in result.rollouts}
     for name in issue.objects:
-        if run := rollout_by_owner.get(Owner(*name.parts)):
+        if run := rollout_by_owner.get(Owner(*name.as_tuple)):
             return run
     return None
 
@@ -317,19 +324,21 @@ def _limited_rows(label: Label, texts: list[str]) -> Iterator[Row]:
     if hidden_count > 0:
         texts[_MAX_ROWS - 1] += f", and {hidden_count} more"
     for index, text in enumerate(texts):
-        yield Row(label, text, is_detail=index >= _MAX_ROWS, is_computed=True)
+        yield Row(label, text, is_detail=index >= _MAX_ROWS, is_from_simulation=True)
 
 
 def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
     """Return one instruction for all the replacements, with the names of their objects."""
-    value_pairs = {(each.part.value_as_text(each.part.new), each.value) for each in replacements}
+    value_pairs = {
+        (each.part.value_as_text(each.part.new_value), each.value) for each in replacements
+    }
     fields = {each.part.field for each in replacements}
     if len(fields) > 1 and len(value_pairs) == 1:
         # The same wrong value is in several fields. A field that is only moved or renamed keeps
         # its value, and so does not fit this sentence.
         ((wrong, right),) = value_pairs
         if wrong and right and wrong != right:
-            object_names = dict.fromkeys(str(each.part.name) for each in replacements)
+            object_names = dict.fromkeys(str(each.part.object_name) for each in replacements)
             objects = join_few_names(list(object_names))
             return f"write {right} instead of {wrong} in {len(replacements)} fields of {objects}"
 
@@ -338,7 +347,7 @@ def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
     objects_by_clause: dict[str, dict[str, None]] = {}
     for each in replacements:
         if not (has_volume and "volumeMounts" in each.part.path):
-            objects_by_clause.setdefault(each.clause, {})[str(each.part.name)] = None
+            objects_by_clause.setdefault(each.clause, {})[str(each.part.object_name)] = None
     shown = list(objects_by_clause.items())[:_MAX_CLAUSES]
     are_fields = all(each.part.path for each in replacements)
     if are_fields and len(shown) > 1 and len({frozenset(names) for _, names in shown}) == 1:
@@ -363,12 +372,12 @@ def _step_for_object(replacements: Sequence[ReplacedPart], edit: CorrectChange) 
     manifests = _old_and_new_manifest(replacements)
     if manifests is None:
         return step
-    target = ObjectIdentity(*replacements[0].part.name.parts)
+    target = ObjectIdentity(*replacements[0].part.object_name.as_tuple)
     return replace(step, target=target, patch=tuple(diff_documents(*manifests)))
 
 
 def _diff_for_object(replacements: Sequence[ReplacedPart]) -> Diff | None:
-    name = replacements[0].part.name
+    name = replacements[0].part.object_name
     manifests = _old_and_new_manifest(replacements)
     return diff_of(f"{name.kind} {name.name}", *manifests) if manifests else None
 
@@ -379,16 +388,16 @@ def _old_and_new_manifest(replacements: Sequence[ReplacedPart]) -> tuple[Any, An
     Return None if there is no manifest or no field to compare, or if a value may be secret.
     """
     part = replacements[0].part
-    manifest = part.write.named and part.write.named.manifest
+    manifest = part.write.requested_object and part.write.requested_object.manifest
     if not (manifest and part.path):
         return None
     for replacement in replacements:
         correction = replacement.corrections[0]
         corrected_field = replace(replacement.part, path=correction.path)
-        if not all(map(corrected_field.may_show, (replacement.part.new, correction.value))):
+        if not all(map(corrected_field.may_show, (replacement.part.new_value, correction.value))):
             return None
     return dict(manifest), apply_field_corrections(
-        dict(manifest), part.name, _corrections(replacements)
+        dict(manifest), part.object_name, _corrections(replacements)
     )
 
 
@@ -397,7 +406,7 @@ def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iter
     cluster = change.result.before
     retained = []
     for part in parts:
-        claim = part.write.before.typed
+        claim = part.write.before.typed_object
         if not (part.is_deletion and isinstance(claim, PersistentVolumeClaim)):
             continue
         volume = cluster.get(PersistentVolume, claim.spec.volume_name)
@@ -405,11 +414,11 @@ def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iter
             spec = replace(volume.spec, persistent_volume_reclaim_policy="Retain")
             retained.append(replace(volume, spec=spec))
     # A cluster that kschedx has only assumed has no real volumes to patch.
-    if not retained or cluster.assumed_nodes:
+    if not retained or cluster.invented_node_count:
         return
     names = [volume.name for volume in retained]
     # The change may also delete the volumes themselves, or set their policy.
-    after = change.reassess_in(cluster.with_objects(retained)).worst.world.snapshot
+    after = change.reassess_in(cluster.with_objects(retained)).worst_run.world.snapshot
     for name in names:
         remaining = after.get(PersistentVolume, name)
         if remaining is None or remaining.spec.persistent_volume_reclaim_policy != "Retain":
@@ -419,8 +428,8 @@ def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iter
         f"First set the reclaim policy of {noun_and_names('volume', names)} to Retain",
         (Row(Label.HARM, _RETAINED_VOLUME_HARM),),
         command=join_commands(kubectl("patch", "pv", name, "-p", patch) for name in names),
-        result=f"the data stays in {inflect(len(names), 'a released volume', 'released volumes')}",
+        expected_result=f"the data stays in {inflect(len(names), 'a released volume', 'released volumes')}",
         remedy=RemedyKind.CORRECT_VALUE,
     )
-    fix = replace(Fix.of_manual_step(step), keeps_purpose=True).with_trial(proof=Proof.SOLVES)
+    fix = replace(Fix.of_manual_step(step), keeps_change_intent=True).with_trial(proof=Proof.SOLVES)
     yield fix.with_price(drawbacks=(_RETAINED_VOLUME_HARM,))

@@ -133,7 +133,7 @@ def workarounds(plan: ApplyPlan, control_plane: ControlPlane) -> Mapping[ObjectN
         applied = (
             ManifestApply.of(_plan_after_commands(plan, chosen), control_plane)
             .simulate()
-            .rolled_out
+            .with_rollouts
         )
         failed = [name for name, workaround in chosen.items() if not _works(workaround, applied)]
         with_other_choice = [name for name in failed if len(remaining[name]) > 1]
@@ -199,7 +199,9 @@ def _plan_after_commands(plan: ApplyPlan, chosen: Mapping[ObjectName, _Workaroun
     before = delete_objects(plan.before, deleted_without_pods).with_objects(orphans)
     # Unlike a deploy tool, the commands wait until the pods that they delete are gone.
     deleted_with_pods = [
-        workaround.target.replaces for workaround in chosen.values() if workaround.target.replaces
+        workaround.target.replaced_object
+        for workaround in chosen.values()
+        if workaround.target.replaced_object
     ]
     return replace(plan, before=without_pods_of(deleted_with_pods, before), targets=targets)
 
@@ -210,7 +212,7 @@ def _works(workaround: _Workaround, applied: SimulatedApply) -> bool:
     A workaround that keeps the old pods beside the new ones also fails if any pod is evicted.
     """
     evicts_pods = bool(workaround.orphans and applied.world.evictions)
-    is_admitted = workaround.target.shown_name not in applied.scenario.refused
+    is_admitted = workaround.target.shown_name not in applied.scenario.refusals_by_workload
     return is_admitted and applied.all_run([workaround.target]) and not evicts_pods
 
 
@@ -232,12 +234,12 @@ def _as_fix(workaround: _Workaround, applied: SimulatedApply) -> Fix:
 def _possible_workarounds(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
     """Yield the possible workarounds for a workload of a built-in kind, the gentlest first."""
     before = target.before
-    if before is None or BY_TYPE[type(before)].custom or target.why_not_simulated:
+    if before is None or BY_TYPE[type(before)].is_custom or target.why_not_simulated:
         return
-    if not any(invalid.needs_recreation for invalid in target.refused):
+    if not any(invalid.needs_recreation for invalid in target.refused_fields):
         yield from _strategy_patches(target, plan)
         return
-    manifest = plan.manifests.written.all(type(before))[key_of(before)]
+    manifest = plan.manifests.all_objects.all(type(before))[key_of(before)]
     for workaround in _recreations(target, before, manifest, plan):
         # A command is empty if it cannot be written, as when no selector matches just the old pods.
         if all(workaround.commands):
@@ -249,11 +251,11 @@ def _strategy_patches(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
 
     The manifest does not have that field, but the apply does not remove it either.
     """
-    if any(invalid.field.endswith(".type") for invalid in target.refused):
+    if any(invalid.field.endswith(".type") for invalid in target.refused_fields):
         return  # the patch would be refused too
-    written = plan.manifests.written.original(target.item)
+    written = plan.manifests.all_objects.original_document(target.item)
     name = target.shown_name
-    for invalid in target.refused:
+    for invalid in target.refused_fields:
         if not invalid.has_workaround or value_at(written, invalid.field):
             continue  # if the manifest states the field itself, the apply would bring it back
         strategy = invalid.field.removesuffix(".rollingUpdate")
@@ -261,12 +263,14 @@ def _strategy_patches(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
         patch = [{"op": "replace", "path": f"/{strategy.replace('.', '/')}", "value": value}]
         action = "Patch the strategy before you apply, which restarts no pod"
         how = "helm upgrade --server-side=false, and --client-side here"
-        if ARGO_CD_SERVER_SIDE.is_in(plan.manifests.documents[name.parts].item.metadata):
+        if ARGO_CD_SERVER_SIDE.is_enabled_in(
+            plan.manifests.documents[name.as_tuple].metadata_object.metadata
+        ):
             how = "the sync option ServerSideApply=false on this object"
         other_way = f"or set rollingUpdate to null and apply client-side, with {how}"
         command = patch_command(name.kind, name.namespace, name.name, patch)
         # The other way is no option for a deploy tool that is known to apply server-side.
-        is_server_side = plan.manifests.deployer(name.parts).is_server_side
+        is_server_side = plan.manifests.deployer(name.as_tuple).is_server_side
         notes = () if is_server_side else (Row(Label.NOTE, other_way),)
         yield _Workaround(target, action, notes, (command,), remedy=RemedyKind.CORRECT_VALUE)
 
@@ -369,7 +373,7 @@ def _recreations(
     else:
         commands = (kubectl("delete", *_kubectl_arguments(name), "--cascade=foreground"),)
     yield _Workaround(
-        replace(as_new_object, replaces=before),
+        replace(as_new_object, replaced_object=before),
         f"Delete the {name.kind} and its pods before you apply",
         (),
         commands,
@@ -385,7 +389,7 @@ def _recreate_job_or_pod(as_new_object: Target, before: Object) -> _Workaround:
     name = as_new_object.shown_name
     action = f"Use another name, or delete the {name.kind} before you apply"
     command = kubectl("delete", *_kubectl_arguments(name), "--cascade=foreground")
-    deletion = _Workaround(replace(as_new_object, replaces=before), action, (), (command,))
+    deletion = _Workaround(replace(as_new_object, replaced_object=before), action, (), (command,))
     if isinstance(before, Workload) and before.has_ended:
         row = Row(Label.NOTE, "the Job has ended. Its logs are deleted, and it runs again")
         return replace(deletion, rows=(row,))
@@ -486,7 +490,7 @@ def _may_overlap(old: Rollable, new: Rollable, plan: ApplyPlan) -> bool:
     if not new.replaces_pods or new.recreates:
         return False
     # If the cluster is only assumed, the claims in the manifests stand in for the real ones.
-    snapshot = plan.manifests.written if plan.before.assumed_nodes else plan.before
+    snapshot = plan.manifests.all_objects if plan.before.invented_node_count else plan.before
     shared = set(named_claims(old.template.spec)).intersection(named_claims(new.template.spec))
     claims = (snapshot.get(PersistentVolumeClaim, f"{old.namespace}/{name}") for name in shared)
     return all(claim and SHARED_MODES.intersection(claim.spec.access_modes) for claim in claims)

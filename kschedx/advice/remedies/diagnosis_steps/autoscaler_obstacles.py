@@ -75,7 +75,7 @@ def autoscaler_held_back_steps(
     confirm = _confirming_command(diagnosis, scale_up, evidence)
     if obstacle == Obstacle.NOT_READY and _may_recover_soon(evidence):
         wait = advise_waiting("Wait a few minutes, as all nodes are Ready")
-        yield replace(wait, confirm=confirm, look_for="machines that do not register")
+        yield replace(wait, confirm_command=confirm, look_for="machines that do not register")
         return
 
     is_fault = obstacle in (Obstacle.NOT_READY, Obstacle.FAULT)
@@ -84,15 +84,17 @@ def autoscaler_held_back_steps(
         remedy = RemedyKind.NEW_POOL  # a node group has one instance type
     step = ManualStep(
         _describe_action(diagnosis, scale_up, evidence),
-        confirm=confirm,
+        confirm_command=confirm,
         look_for=_LOOK_FOR[Obstacle(obstacle)],
-        result=f"{diagnosis.autoscaler} can add a node at its next try",
+        expected_result=f"{diagnosis.autoscaler} can add a node at its next try",
         remedy=remedy,
         repairs_cause=True,
     )
     if obstacle == Obstacle.FAULT and _known_fault(scale_up) is None:
         # No repair is known, so the step only says where to look.
-        step = replace(step, notes=(NO_FIX,), result="", changes=False, is_always_shown=True)
+        step = replace(
+            step, notes=(NO_FIX,), expected_result="", makes_change=False, is_always_shown=True
+        )
     if any(fixes.limit_hit for fixes in pool_fixes(evidence).values()):
         step = replace(step, why_untested="the search for a value that is enough was cut short")
     event_is_about_group = scale_up.event is not None and not scale_up.event.is_cluster_limit
@@ -125,8 +127,8 @@ def _may_recover_soon(evidence: Evidence) -> bool:
 def _known_fault(scale_up: ScaleUpReport) -> Why | None:
     """Return Karpenter's fault if it has a known repair, and otherwise None."""
     nearest = scale_up.forecast.likeliest_group
-    cause = scale_up.forecast.trouble or (nearest.reason if nearest else None)
-    return cause.why if cause is not None and cause.why in _KARPENTER_FAULTS else None
+    cause = scale_up.forecast.new_node_problem or (nearest.reason if nearest else None)
+    return cause.kind if cause is not None and cause.kind in _KARPENTER_FAULTS else None
 
 
 def _describe_action(
@@ -168,8 +170,8 @@ def _higher_maximum_was_tried(evidence: Evidence) -> bool:
 def _capacity_quota(evidence: Evidence) -> str:
     """Return "CapacityQuota NAME" if the autoscaler's event names one; otherwise empty."""
     events = events_of(evidence.snapshot, evidence.pod, "NotTriggerScaleUp")
-    phrases = filter(None, (event.phrase(Meaning.CLUSTER_LIMIT) for event in events))
-    names = (name for phrase in phrases for name in phrase.names)
+    phrases = filter(None, (event.find_phrase(Meaning.CLUSTER_LIMIT) for event in events))
+    names = (name for phrase in phrases for name in phrase.object_names)
     return next((name.replace("/", " ") for name in names if name.startswith("CapacityQuota/")), "")
 
 

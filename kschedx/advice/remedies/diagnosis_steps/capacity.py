@@ -71,7 +71,7 @@ def preemption_refused_steps(
         step = advise_waiting(f"Wait until other pods finish, such as {job}")
         # The scheduler reserves nothing for it, and tries other pods while it is in back-off.
         yield replace(
-            step, result="it may get that room, unless another waiting pod takes it first"
+            step, expected_result="it may get that room, unless another waiting pod takes it first"
         )
 
 
@@ -87,7 +87,7 @@ def resource_used_up_steps(diagnosis: ResourceUsedUp, evidence: Evidence) -> Ite
     step = ManualStep(
         f"Stop {join_few_names(other_workloads, 'or')}, if its owner can do without it",
         (Row(Label.HARM, "a stopped workload is down, and loses its unfinished work"),),
-        result=f"the {evidence.unit(diagnosis.resource).noun} that it holds can go to the pod",
+        expected_result=f"the {evidence.display_unit(diagnosis.resource).noun} that it holds can go to the pod",
         remedy=RemedyKind.STOP_OTHER,
     ).with_check(checks.node_state(shortage.closest_node, "the age of the pods that hold it"))
     # The command is for the first of these workloads.
@@ -118,7 +118,7 @@ def nodes_full_steps(diagnosis: NodesFull, evidence: Evidence) -> Iterator[Manua
         yield ManualStep(
             f"Lower the default {diagnosis.resource} request of {limit_range}, "
             "or give the containers explicit requests, if they use less",
-            result="each pod frees room once it is recreated",
+            expected_result="each pod frees room once it is recreated",
             diff=field_diff(
                 limit_range,
                 f"spec.limits[Container].defaultRequest.{diagnosis.resource}",
@@ -147,14 +147,14 @@ def _step_for_large_neighbour(shortage: Shortage, evidence: Evidence) -> Iterato
         return
     largest = max(node.pods, key=lambda view: view.requests.get(resource, 0))
     name = evidence.workload_of(largest.pod)
-    missing = round_up(resource, shortage.need(resource) - node.free(resource))
-    if shortage.need(resource) <= 2 * node.free(resource):
+    missing = round_up(resource, shortage.requested_amount(resource) - node.free(resource))
+    if shortage.requested_amount(resource) <= 2 * node.free(resource):
         return  # half of the waiting pod's own request fits, so the fix is to lower that
     can_spare = 2 * missing <= largest.requests.get(resource, 0)
     if not can_spare or name == evidence.own_workload or largest.terminating:
         return
 
-    amount = evidence.unit(resource).number(missing, needed=True)
+    amount = evidence.display_unit(resource).format_number(missing, needed=True)
     container = max(
         largest.pod.spec.containers,
         key=lambda each: scheduler_amount(resource, each.resources.requests.get(resource, 0)),
@@ -174,11 +174,11 @@ def _step_for_large_neighbour(shortage: Shortage, evidence: Evidence) -> Iterato
     )
     yield ManualStep(
         f"Lower the {resource} request of {name} by {amount}, if it uses less than it requests",
-        result=f"the pod fits {node.name}",
+        expected_result=f"the pod fits {node.name}",
         repairs_cause=True,
         look_for=f"the {resource} that it really uses",
         diff=diff if new_request > 0 else None,
-        confirm=kubectl("top", "pod", largest.pod.name, "-n", largest.namespace),
+        confirm_command=kubectl("top", "pod", largest.pod.name, "-n", largest.namespace),
         remedy=RemedyKind.STOP_OTHER,
     )
 

@@ -71,14 +71,14 @@ def wait_step(evidence: Evidence) -> ManualStep | None:
         notes = [Row(Label.NOTE, warning)] if bare_victims else []
         return advise_waiting("Wait for the preemption", *notes)
     # Only a pod that the answer explains in full gets a simulation, which counts the new nodes.
-    outcome = evidence.waiting_outcome if evidence.is_featured else None
-    node_count = max(outcome.added_count, 1) if outcome else 1
+    outcome = evidence.waiting_outcome if evidence.is_explained_in_full else None
+    node_count = max(outcome.added_node_count, 1) if outcome else 1
     return advise_waiting(f"Wait for the new {inflect(node_count, 'node', 'nodes')}")
 
 
 def advise_waiting(action: str, *notes: Row) -> ManualStep:
     """Return a step that only waits."""
-    return ManualStep(action, notes, changes=False, remedy=RemedyKind.WAIT)
+    return ManualStep(action, notes, makes_change=False, remedy=RemedyKind.WAIT)
 
 
 def recreate_step(
@@ -93,7 +93,9 @@ def recreate_step(
     """
     pod = evidence.pod
     owner = evidence.pod.metadata.controller
-    make_step = partial(ManualStep, result=result, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM)
+    make_step = partial(
+        ManualStep, expected_result=result, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
+    )
     if owner is None:
         # Nothing recreates this pod, so the command has to do it, or else the user.
         command = (
@@ -134,9 +136,9 @@ def edit_step(
     return ManualStep(
         action,
         notes,
-        result=result,
+        expected_result=result,
         edits=(edit,),
-        in_template=True,
+        changes_template=True,
         remedy=RemedyKind.CORRECT_VALUE,
     )
 
@@ -154,9 +156,9 @@ def with_out_of_service(step: ManualStep, node: str) -> ManualStep:
     That taint detaches the node's volumes without asking its kubelet.
     """
     note = Row(Label.NOTE, "remove the taint once the node has recovered")
-    edit = TaintOutOfService(node, Check(step.confirm, step.look_for))
+    edit = TaintOutOfService(node, Check(step.confirm_command, step.look_for))
     step = replace(step, notes=(*step.notes, note), edits=(edit,))
-    return step.after(edit.until, edit.command())
+    return step.with_command_after(edit.until_clause, edit.command())
 
 
 def events_step(evidence: Evidence, action: str = "Read the pod's events") -> ManualStep:
@@ -181,13 +183,19 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
         return
     shortage = evidence.shortage
     rejections = evidence.funnel.remaining_groups
-    if shortage is not None and not shortage.too_small:  # an empty node would be large enough
-        room = "a pod slot" if shortage.resource == PODS else evidence.unit(shortage.resource).noun
+    if (
+        shortage is not None and not shortage.are_nodes_too_small
+    ):  # an empty node would be large enough
+        room = (
+            "a pod slot"
+            if shortage.resource == PODS
+            else evidence.display_unit(shortage.resource).noun
+        )
         yield ManualStep(
             f"Free {room} on {shortage.closest_node}",
             (Row(Label.ASK, "the owners of its pods, which of them can shrink or end"),),
-            result="the pod is scheduled there",
-            confirm=kubectl("describe", "node", shortage.closest_node),
+            expected_result="the pod is scheduled there",
+            confirm_command=kubectl("describe", "node", shortage.closest_node),
             look_for="its largest pods, under Non-terminated Pods",
             remedy=RemedyKind.STOP_OTHER,
         )
@@ -215,7 +223,7 @@ def with_command_of_edit(manual: ManualStep, edit: Edit, evidence: Evidence) -> 
 
     scope = FixScope(evidence.cluster, evidence.pod.namespace, evidence.pod)
     at_source = direct_to_source(edit.linked_step(evidence.pod, evidence.cluster), scope)
-    notes = *manual.notes, *step_consequence_rows([at_source], scope), *at_source.owner_rows
+    notes = *manual.notes, *step_consequence_rows([at_source], scope), *at_source.in_git_rows
     if is_new_object_refused((edit,), evidence.pod, evidence.cluster):
         refusal = Row(Label.HARM, "a quota or another rule of the namespace refuses the new object")
         return replace(manual, notes=(*manual.notes, refusal))
@@ -228,21 +236,21 @@ def check_component_step(actor: Actor) -> ManualStep:
     The component is not known to be broken. The step shows its log if its pod is identified, or
     else its Lease, or else all pods.
     """
-    known = actor.known  # what kschedx's tables say about this kind of component
+    known = actor.known_product  # what kschedx's tables say about this kind of component
     lease = actor.lease
     name = actor.name
     if actor.pod is not None and actor.certainty is Certainty.SEEN:
-        if known.remover:  # another program removes this component's startup taint
-            return find_pods_step(f"Check the log of {known.remover}")
+        if known.taint_remover:  # another program removes this component's startup taint
+            return find_pods_step(f"Check the log of {known.taint_remover}")
         look_for = "the last error, and whether it repeats"
         return reading_step(f"Check the log of {name}", log_command(actor.pod), look_for=look_for)
-    notes = [Row(Label.NOTE, known.check)] if known.check else []
+    notes = [Row(Label.NOTE, known.check_advice)] if known.check_advice else []
     if known.may_be_hidden:
         notes.append(ASK_PROVIDER)
     action = f"Check that {name} runs, and read its log"
     command = describe_command(lease) if lease is not None else NO_COMMAND
     if known.is_part_of_kubernetes and not command:
-        command = kubectl("describe", "lease", known.lease, "-n", "kube-system")
+        command = kubectl("describe", "lease", known.lease_name, "-n", "kube-system")
     if command:
         return reading_step(action, command, *notes, look_for="a Renew Time of seconds ago")
     return find_pods_step(action, *notes)

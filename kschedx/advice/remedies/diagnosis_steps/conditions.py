@@ -41,7 +41,7 @@ def _for_waiting_pod(
     """
 
     def condition(candidate: Fix, problem: Problem) -> bool:
-        if problem.is_foreseen or problem.investigation is None:
+        if problem.is_predicted or problem.investigation is None:
             return False
         if candidate.repairs_cause or not candidate.is_simulated:
             return False
@@ -79,7 +79,7 @@ def interferes_with_autoscaler(edits: Edits, investigation: Investigation) -> bo
         # If the autoscaler keeps announcing nodes in vain, its retries do not count. Nothing then
         # shows that a node added by hand would fail too.
         retries_in_vain = scale_up.event is not None and scale_up.event.is_repeated
-        will_add_node = scale_up.adds or (scale_up.retries and not retries_in_vain)
+        will_add_node = scale_up.adds or (scale_up.will_retry and not retries_in_vain)
         if will_add_node or has_pool_fix(evidence):
             return True
     # With a `reason`, the autoscaler considers no pool at all for this pod.
@@ -107,7 +107,7 @@ def bypasses_fault(edits: Edits, investigation: Investigation) -> bool:
 def does_not_reach_pod(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix changes the pod's template, but the pod would not get that change."""
     evidence = problem.evidence
-    if evidence is None or problem.is_foreseen or candidate.repairs_cause:
+    if evidence is None or problem.is_predicted or candidate.repairs_cause:
         return False
     pod = evidence.pod
     edited_pods = [edit.apply_to_pod(pod) for edit in candidate.edits if isinstance(edit, PodEdit)]

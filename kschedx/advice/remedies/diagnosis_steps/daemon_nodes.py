@@ -48,7 +48,9 @@ def selects_no_node_steps(diagnosis: SelectsNoNode, evidence: Evidence) -> Itera
     _, general_advice = diagnosis.exclusion_and_remedy(evidence)
     proviso = "" if is_misspelt else ", if it should run there"
     for step in steps or [_general_step(general_advice, daemon_set)]:
-        yield replace(step, action=step.action + proviso, result=f"it gets a pod on {node.name}")
+        yield replace(
+            step, action=step.action + proviso, expected_result=f"it gets a pod on {node.name}"
+        )
 
 
 def _edit_steps(daemon_set: Workload, node: NodeView, evidence: Evidence) -> Iterator[ManualStep]:

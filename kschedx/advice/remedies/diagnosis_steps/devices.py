@@ -86,7 +86,10 @@ def device_claim_not_created_steps(
             "ResourceClaimTemplate", diagnosis.template, _EXAMPLE_CLAIM_SPEC, "spec.spec"
         )
         yield ManualStep(
-            action, result="the pod gets its claim", remedy=RemedyKind.CREATE_MISSING, diff=diff
+            action,
+            expected_result="the pod gets its claim",
+            remedy=RemedyKind.CREATE_MISSING,
+            diff=diff,
         ).with_check(
             checks.get("resourceclaimtemplates", checks.ALL_NAMESPACES_FLAG, look_for="one to copy")
         )
@@ -99,9 +102,9 @@ def device_class_missing_steps(
     if not closest_names(diagnosis.device_class, diagnosis.classes):
         yield ManualStep(
             f"Install the driver that provides DeviceClass {diagnosis.device_class}",
-            confirm=kubectl("get", "deviceclasses"),
+            confirm_command=kubectl("get", "deviceclasses"),
             look_for=diagnosis.device_class,
-            result="the scheduler can look for such devices",
+            expected_result="the scheduler can look for such devices",
             remedy=RemedyKind.REPAIR_COMPONENT,
         )
 
@@ -114,9 +117,9 @@ def devices_out_of_reach_steps(
         action = "Give the pod a claim of its own, if it need not share these devices"
         result = "the pod can get devices on another node"
         diff = _own_claim_diff(diagnosis.claim, evidence)
-        yield ManualStep(action, result=result, remedy=RemedyKind.RELAX_RULE, diff=diff).with_check(
-            checks.manifest("resourceclaim", diagnosis.claim, "its spec, to copy")
-        )
+        yield ManualStep(
+            action, expected_result=result, remedy=RemedyKind.RELAX_RULE, diff=diff
+        ).with_check(checks.manifest("resourceclaim", diagnosis.claim, "its spec, to copy"))
     else:
         # The scheduler deallocates a claim that no pod uses, and then tries again.
         yield advise_waiting("Wait for the scheduler's next attempt")
@@ -157,11 +160,13 @@ def device_claim_unusable_steps(
     action = _ACTION_BY_CAUSE.get(cause, "Correct ResourceClaim {name}, and create it again")
     yield ManualStep(
         action.format(name=name, namespace=namespace),
-        confirm=kubectl("get", "resourceclaims", "-n", namespace),
+        confirm_command=kubectl("get", "resourceclaims", "-n", namespace),
         look_for=f"the state of {name}",
         diff=diff_by_cause.get(cause),
         # For a fault of the driver, the step only reads a log, and so promises no result.
-        result="" if cause in DRIVER_CAUSE_CODES else "the scheduler can use the pod's claim",
+        expected_result=""
+        if cause in DRIVER_CAUSE_CODES
+        else "the scheduler can use the pod's claim",
         remedy=RemedyKind.CREATE_MISSING,
     )
 
@@ -172,7 +177,7 @@ def device_claim_full_steps(diagnosis: DeviceClaimFull, evidence: Evidence) -> I
     after = {"resourceClaimName": "SECOND_CLAIM"}
     yield ManualStep(
         "Create a second claim for the further pods",
-        result="they can be bound to their nodes",
+        expected_result="they can be bound to their nodes",
         remedy=RemedyKind.CREATE_MISSING,
         diff=spec_diff(evidence, before, after, "resourceClaims[*]"),
     ).with_check(checks.manifest("resourceclaim", diagnosis.claim, "its spec, to copy"))
@@ -188,11 +193,11 @@ def no_devices_published_steps(
     driver = join_few_names(diagnosis.drivers) or f"of class {diagnosis.device_class}"
     yield ManualStep(
         f"Check that the driver {driver} runs on nodes with such devices, and read its log",
-        confirm=kubectl("get", "resourceslices"),
+        confirm_command=kubectl("get", "resourceslices"),
         look_for="a slice of that driver for each such node",
-        changes=False,
+        makes_change=False,
         # The pod may not use some nodes, so its own rules could be at fault, and not the driver.
-        is_guess=bool(evidence.funnel.excluded),
+        is_guess=bool(evidence.funnel.excluded_groups),
     )
 
 
@@ -213,7 +218,7 @@ def unsuitable_devices_steps(
         case FeatureOff(gate=gate, on_node=True):
             yield ManualStep(
                 f"Run a kubelet with the feature gate {gate} on {diagnosis.node}",
-                result=result,
+                expected_result=result,
                 diff=field_diff(
                     f"{KUBELET} of {diagnosis.node}", f"featureGates.{gate}", None, after=True
                 ),
@@ -223,7 +228,7 @@ def unsuitable_devices_steps(
             yield ManualStep(
                 f"Turn on the feature gate {gate} in the scheduler and the API server",
                 (Row(Label.UNSURE, doubt),),
-                result=result,
+                expected_result=result,
                 diff=Diff(_FLAGS_DIFF_HEADING, "", (f"+ --feature-gates={gate}=true",)),
             ).with_check(
                 checks.get(
@@ -236,10 +241,10 @@ def unsuitable_devices_steps(
             action = "Change the claim so that it matches what the devices report"
             yield ManualStep(
                 action,
-                confirm=show_slices,
+                confirm_command=show_slices,
                 look_for="the attributes and capacities of the devices",
                 diff=_claim_diff(obstacle, device_shortage(evidence)),
-                result=result,
+                expected_result=result,
                 remedy=RemedyKind.CORRECT_VALUE,
             )
 

@@ -47,7 +47,7 @@ def foreign_rule_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep | 
     search for fixes tries the workload's own settings.
     """
     differences = evidence.template_differences
-    if foreign.rule in differences.generated:
+    if foreign.rule in differences.controller_rule_reasons:
         return None
     if foreign.rule in differences.not_in_resource:
         return _operator_step(foreign, evidence)
@@ -61,7 +61,7 @@ def foreign_rule_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep | 
         return recreate_step(evidence, Row(Label.NOTE, note))
     verb = "adds" if foreign.added else "removes"
     return change_webhook_step(
-        f"Change any webhook or policy that {verb} the {foreign.rule.words}, and recreate the pod"
+        f"Change any webhook or policy that {verb} the {foreign.rule.description}, and recreate the pod"
     )
 
 
@@ -73,9 +73,9 @@ def _operator_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep:
             Label.NOTE, "if there is none, its log may show why it has not applied a change"
         )
         return ManualStep(
-            f"Change the setting that makes the operator add the {foreign.rule.words}",
+            f"Change the setting that makes the operator add the {foreign.rule.description}",
             (log_hint,) if differences.resource_may_be_newer else (),
-            result="the operator takes the rule out of the template",
+            expected_result="the operator takes the rule out of the template",
             remedy=RemedyKind.CORRECT_VALUE,
         ).with_check(_owner_check(evidence))
 
@@ -89,7 +89,7 @@ def _operator_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep:
         return recreate_step(evidence, Row(Label.NOTE, note))
     return change_webhook_step(
         "Change the webhook, policy or setting of the operator that adds "
-        f"the {foreign.rule.words}, and recreate the pod"
+        f"the {foreign.rule.description}, and recreate the pod"
     )
 
 
@@ -109,9 +109,9 @@ def change_webhook_step(action: str) -> ManualStep:
     """Return a step with this instruction, and a command that lists the mutating webhooks."""
     return ManualStep(
         action,
-        confirm=kubectl("get", "mutatingwebhookconfigurations"),
+        confirm_command=kubectl("get", "mutatingwebhookconfigurations"),
         look_for="a webhook that changes pods",
-        result="new pods are created as their template has them",
+        expected_result="new pods are created as their template has them",
         remedy=RemedyKind.CORRECT_VALUE,
     )
 
@@ -145,10 +145,12 @@ def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
         action,
         (Row(Label.HARM, f"all new pods of namespace {pod.namespace} may use any node"),),
         join_commands(commands),
-        result="new pods do not get the rule",
+        expected_result="new pods do not get the rule",
         edits=edits,
         deleted_pods=(pod.key,) if deletes_pod else (),
-        confirm=kubectl("get", *OPENSHIFT_SCHEDULER, "-o", "yaml") if shows_default else NO_COMMAND,
+        confirm_command=kubectl("get", *OPENSHIFT_SCHEDULER, "-o", "yaml")
+        if shows_default
+        else NO_COMMAND,
         look_for="defaultNodeSelector",
         remedy=RemedyKind.CORRECT_VALUE,
     )

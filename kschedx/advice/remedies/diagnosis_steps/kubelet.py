@@ -111,7 +111,11 @@ def volume_not_mounted_steps(
         action = f"Keep one volume for claim {repeated.claim}, and name it in all these mounts"
         diff = _one_volume_diff(repeated, evidence)
         yield ManualStep(
-            action, result=result, in_template=True, diff=diff, remedy=RemedyKind.CORRECT_VALUE
+            action,
+            expected_result=result,
+            changes_template=True,
+            diff=diff,
+            remedy=RemedyKind.CORRECT_VALUE,
         )
         return
     is_attached_elsewhere = symptom_of(evidence).meaning is Meaning.ATTACHED_ELSEWHERE
@@ -148,7 +152,7 @@ def _is_only_user_of_claims(evidence: Evidence) -> bool:
     for other in pods_in_namespace(snapshot, pod.namespace):
         if any(claim_name(other, volume) in claims for volume in other.spec.volumes):
             users.add(other.name)
-    return snapshot.complete and snapshot.read(Pod, pod.namespace) and users == {pod.name}
+    return snapshot.complete and snapshot.was_read(Pod, pod.namespace) and users == {pod.name}
 
 
 def no_ip_address_steps(diagnosis: NoIpAddress, evidence: Evidence) -> Iterator[ManualStep]:
@@ -157,9 +161,9 @@ def no_ip_address_steps(diagnosis: NoIpAddress, evidence: Evidence) -> Iterator[
         risk = Row(Label.HARM, "if a running pod's address is released, two pods may get it")
         list_addresses = checks.node_pods(diagnosis.node, "the addresses in use, which must stay")
         how_to_release = ADDRESS_PLUGINS[diagnosis.phrase].release
-        yield step_for_error(evidence, how_to_release, list_addresses, risk, result=result)
+        yield step_for_error(evidence, how_to_release, list_addresses, risk, expected_result=result)
         action = "Widen the range, if running pods hold all addresses"
-        yield ManualStep(action, result=result, remedy=RemedyKind.RAISE_LIMIT).with_check(
+        yield ManualStep(action, expected_result=result, remedy=RemedyKind.RAISE_LIMIT).with_check(
             checks.columns("nodes", RANGES=".spec.podCIDRs", look_for="the size of the ranges")
         )
         return
@@ -168,14 +172,14 @@ def no_ip_address_steps(diagnosis: NoIpAddress, evidence: Evidence) -> Iterator[
         "Add addresses, if the node's subnet or pod range is full",
         checks.node_pods(diagnosis.node, "the pod of the network plugin, and the addresses in use"),
         Row(Label.NOTE, "the log of the network plugin on the node says which limit is reached"),
-        result=result,
+        expected_result=result,
         remedy=RemedyKind.RAISE_LIMIT,
     )
     # The scheduler checks only maxPods, and knows nothing about addresses.
     yield ManualStep(
         "Lower maxPods of the node's pool, if a node has fewer addresses than that",
         (Row(Label.HARM, "usually replaces the nodes, and the same pods may need more of them"),),
-        result="a node gets no more pods than it has addresses",
+        expected_result="a node gets no more pods than it has addresses",
         remedy=RemedyKind.NEW_POOL,
         diff=field_diff(f"{KUBELET} of the pool", "maxPods", None, "NUMBER_OF_ADDRESSES"),
     )
@@ -193,12 +197,14 @@ def sandbox_not_created_steps(
             "its kubelet, if this pod sets up that plugin and so waits for itself",
             checks.on_node(diagnosis.node, "ls -l /etc/cni/net.d", "the file of that plugin"),
             Row(Label.HARM, "new pods there lack the plugin, so cordon the node first"),
-            result=SANDBOX_CREATED,
+            expected_result=SANDBOX_CREATED,
         )
         return
     # The table's advice for DENIED is about an expired token of the network plugin. It fits only
     # if that plugin reports "unauthorized".
-    is_about_token = event.phrase(Meaning.NETWORK_FAILED) and "unauthorized" in event.text.lower()
+    is_about_token = (
+        event.find_phrase(Meaning.NETWORK_FAILED) and "unauthorized" in event.text.lower()
+    )
     table = dict(SANDBOX_ADVICE)
     if not is_about_token:
         del table[Meaning.DENIED]
@@ -211,7 +217,9 @@ def sandbox_not_created_steps(
 
 def _correct_container_step(action: str, check: Check, evidence: Evidence) -> ManualStep:
     """Return the advice to change a container in the pod's template."""
-    step = step_for_error(evidence, action, check, result=CONTAINER_STARTS, in_template=True)
+    step = step_for_error(
+        evidence, action, check, expected_result=CONTAINER_STARTS, changes_template=True
+    )
     return replace(step, remedy=RemedyKind.CORRECT_VALUE)
 
 
@@ -228,7 +236,9 @@ def _with_pull_secret(step: ManualStep, evidence: Evidence) -> ManualStep:
     command = kubectl("create", "secret", "docker-registry", name, *in_namespace, source)
     diff = None if missing_name else spec_diff(evidence, {}, {"imagePullSecrets": [{"name": name}]})
     note = Row(Label.NOTE, "DOCKER_CONFIG is a config.json with only the login for that registry")
-    return replace(step, command=command, diff=diff, in_template=not missing_name, notes=(note,))
+    return replace(
+        step, command=command, diff=diff, changes_template=not missing_name, notes=(note,)
+    )
 
 
 def image_not_pulled_steps(diagnosis: ImageNotPulled, evidence: Evidence) -> Iterator[ManualStep]:
@@ -248,8 +258,8 @@ def image_not_pulled_steps(diagnosis: ImageNotPulled, evidence: Evidence) -> Ite
         yield ManualStep(
             f"Set imagePullPolicy of {diagnosis.container} to IfNotPresent, if it is Always",
             (Row(Label.NOTE, "that copy may be older than the registry's"),),
-            result="the node uses its own copy",
-            in_template=True,
+            expected_result="the node uses its own copy",
+            changes_template=True,
             remedy=RemedyKind.CORRECT_VALUE,
             is_guess=not is_offline_laptop,
             diff=spec_diff(
@@ -274,9 +284,9 @@ def wrong_platform_steps(diagnosis: WrongPlatform, evidence: Evidence) -> Iterat
         proviso = "" if diagnosis.reported else ", unless the image is for Windows"
         yield ManualStep(
             f"Add the nodeSelector {key}: {most_common} to {evidence.own_workload}{proviso}",
-            result=f"new pods only get {most_common} nodes",
+            expected_result=f"new pods only get {most_common} nodes",
             edits=(AddNodeSelector(key, most_common),),
-            in_template=True,
+            changes_template=True,
             remedy=RemedyKind.CORRECT_VALUE,
         )
     else:
@@ -307,7 +317,7 @@ def missing_configuration_steps(
     if diagnosis.lacks_key and name:  # `describe` shows the keys of a Secret, but no value
         check = Check(kubectl("describe", kind.lower(), name, *in_namespace), "a similar key")
     step = step_for_error(
-        evidence, action, check, result="the pod starts", remedy=RemedyKind.CREATE_MISSING
+        evidence, action, check, expected_result="the pod starts", remedy=RemedyKind.CREATE_MISSING
     )
     if diagnosis.lacks_key:
         field = "stringData" if kind == "Secret" else "data"
@@ -343,8 +353,8 @@ def memory_limit_too_low_steps(
     yield ManualStep(
         f"Raise the memory limit of {target}{', for example to 64Mi' if is_tiny else ''}",
         diff=spec_diff(evidence, {MEMORY: diagnosis.limit}, {MEMORY: new_limit}, path),
-        result=CONTAINER_STARTS,
-        in_template=True,
+        expected_result=CONTAINER_STARTS,
+        changes_template=True,
         remedy=RemedyKind.CORRECT_VALUE,
     )
 
@@ -355,7 +365,9 @@ def init_container_unfinished_steps(
     look_for = "why it fails" if diagnosis.fails else "the service or file that it waits for"
     action = f"Read the log of {diagnosis.container}"
     log = log_command(evidence.pod, diagnosis.container)
-    yield ManualStep(action, confirm=log, look_for=look_for, changes=False, is_always_shown=True)
+    yield ManualStep(
+        action, confirm_command=log, look_for=look_for, makes_change=False, is_always_shown=True
+    )
 
 
 def container_not_created_steps(
@@ -388,7 +400,7 @@ class OwnNodeDownProposer(Proposer):
                 yield ManualStep(
                     "Remove spec.nodeName and create the pod again, if it sets that field itself",
                     (Row(Label.NOTE, note),),
-                    result="the scheduler chooses a node",
+                    expected_result="the scheduler chooses a node",
                     remedy=RemedyKind.CORRECT_VALUE,
                     diff=spec_diff(evidence, {"nodeName": node}, {}),
                 )
@@ -396,9 +408,9 @@ class OwnNodeDownProposer(Proposer):
 
         yield ManualStep(
             f"Repair or replace {node}, beginning with the log of its kubelet",
-            confirm=kubectl("describe", "node", node),
+            confirm_command=kubectl("describe", "node", node),
             look_for="its failing conditions and its events",
-            result="the pod starts once the node is Ready",
+            expected_result="the pod starts once the node is Ready",
             remedy=RemedyKind.OPEN_NODE,
         )
         if self.diagnosis.ready == "Unknown" and is_one_per_node(evidence.pod):
@@ -409,8 +421,8 @@ class OwnNodeDownProposer(Proposer):
                     Row(Label.NOTE, "deleting only the pod does not help: it is recreated"),
                 ),
                 kubectl("delete", "node", node),
-                until=f"until the machine of {node} is powered off",
-                result="the pod is removed, and not recreated",
+                until_clause=f"until the machine of {node} is powered off",
+                expected_result="the pod is removed, and not recreated",
                 remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             )
 
@@ -425,7 +437,7 @@ def not_started_steps(diagnosis: NotStarted, evidence: Evidence) -> Iterator[Man
         action = f"Read the pod's events, and then the kubelet's log on {diagnosis.node}"
         read_step = replace(events_step(evidence, action), look_for="a Warning")
 
-    is_stuck = progress_of(evidence).seconds is not None and not diagnosis.pulling
+    is_stuck = progress_of(evidence).seconds_on_node is not None and not diagnosis.pulling
     if is_stuck:
         for step in recreate_stuck_pod_steps(evidence):
             yield replace(step, is_guess=not has_clue)
@@ -445,7 +457,7 @@ def recreate_stuck_pod_steps(evidence: Evidence) -> tuple[ManualStep, ...]:
     The tuple is empty for a static pod, and if the input omits fields and so may hide the cause.
     """
     owner = evidence.pod.metadata.controller
-    if (owner is not None and owner.kind == "Node") or evidence.snapshot.unknown:
+    if (owner is not None and owner.kind == "Node") or evidence.snapshot.unknown_fields:
         return ()
     risk = Row(Label.UNSURE, "the new pod may get stuck in the same way")
     if evidence.pod.all_containers_running:
@@ -484,8 +496,8 @@ def rejected_by_kubelet_steps(
         yield ManualStep(
             f"Remove spec.nodeName where the pod is created{proviso}",
             (Row(Label.NOTE, "if it needs this node, use a node affinity"),),
-            result="the scheduler keeps the next pod Pending until it fits",
-            in_template=True,
+            expected_result="the scheduler keeps the next pod Pending until it fits",
+            changes_template=True,
             remedy=RemedyKind.CORRECT_VALUE,
             diff=spec_diff(evidence, {"nodeName": diagnosis.node}, {}),
         )

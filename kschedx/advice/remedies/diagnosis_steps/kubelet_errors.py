@@ -61,7 +61,7 @@ def step_from_advice_table(
     """
     symptom = symptom_of(evidence)
     # Try the kubelet's reason, then the known phrases in its message, then the default entry.
-    keys = symptom.reason, *(phrase.meaning for phrase in symptom.phrases), None
+    keys = symptom.reason, *(phrase.meaning for phrase in symptom.known_phrases), None
     key = next(key for key in keys if key in table)
     advice = table[key]
 
@@ -74,13 +74,15 @@ def step_from_advice_table(
         notes.append(NO_FIX)
         result = ""
     step = step_for_error(
-        evidence, action, check, *notes, result=result, changes=False, remedy=remedy
+        evidence, action, check, *notes, expected_result=result, makes_change=False, remedy=remedy
     )
     if advice.change:  # a correction of the pod's spec
-        return replace(step, diff=spec_correction_diff(advice.change, evidence), in_template=True)
+        return replace(
+            step, diff=spec_correction_diff(advice.change, evidence), changes_template=True
+        )
     if advice.shows is CheckKind.NODE_PODS:
         # Keep the list of the node's pods as the check, even if `step_for_error` has replaced it.
-        return replace(step, result="").with_check(check)
+        return replace(step, expected_result="").with_check(check)
     return step
 
 
@@ -110,7 +112,7 @@ def check_for_advice(advice: Advice, evidence: Evidence) -> Check:
 
 def spec_correction_diff(change: SpecCorrection, evidence: Evidence) -> Diff:
     """Return a suggested change as a diff, with the failing container and its image filled in."""
-    container = evidence.progress.container if evidence.progress else None
+    container = evidence.start_progress.container if evidence.start_progress else None
     container_name = container.name if container else "CONTAINER"
     image = container.image if container and container.image else "IMAGE"
     parent_path, _, key = change.field.rpartition(".")
@@ -122,7 +124,7 @@ def spec_correction_diff(change: SpecCorrection, evidence: Evidence) -> Diff:
 
 def image_check(evidence: Evidence, look_for: str) -> Check:
     """Return the check that asks the registry for the image of the container that fails."""
-    container = evidence.progress.container if evidence.progress else None
+    container = evidence.start_progress.container if evidence.start_progress else None
     image = container.image if container is not None and container.image else "IMAGE"
     return Check(kubectl("manifest", "inspect", image, program="docker"), look_for)
 

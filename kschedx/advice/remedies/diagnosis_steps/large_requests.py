@@ -59,8 +59,10 @@ def _lower_request(meant: MeantRequest, evidence: Evidence) -> LowerRequest:
         meant.after,
         meant.container,
         corrects_unit=not meant.who_requests_it,
-        precedent=meant.who_requests_it,
-        followers=init_containers_following(evidence.pod, meant.container, evidence.snapshot),
+        precedent_clause=meant.who_requests_it,
+        copying_init_containers=init_containers_following(
+            evidence.pod, meant.container, evidence.snapshot
+        ),
         keeps_limit=bool(operator_of_pod(evidence.pod, evidence.snapshot)),
     )
 
@@ -93,11 +95,14 @@ class PodTooLargeProposer(Proposer):
         shortage = shortage_of(evidence)
         # For each resource that exceeds every node, this is the most that any node could give.
         highest_requests: dict[str, int] = {}
-        for resource in shortage.short_everywhere:
-            is_too_large = resource != PODS and shortage.exceeds_all(resource)
+        for resource in shortage.short_on_all_nodes:
+            is_too_large = resource != PODS and shortage.exceeds_every_node(resource)
             if is_too_large and (usable := shortage.most_usable(resource)):
                 highest_requests[resource] = usable
-        amounts = [evidence.unit(name).amount(most) for name, most in highest_requests.items()]
+        amounts = [
+            evidence.display_unit(name).format_with_noun(most)
+            for name, most in highest_requests.items()
+        ]
         # An outdated pod fits once it is recreated from the current template.
         is_needless = evidence.what_if.outdated or evidence.gets_new_node
         lowering_edit = LowerRequest | LowerPodRequest | CapRequest | InitStepsFirst
@@ -106,16 +111,16 @@ class PodTooLargeProposer(Proposer):
             return
 
         notes = [Row(Label.HARM, "the app may run slowly or fail with less")]
-        memory = shortage.most_usable(MEMORY) if MEMORY in shortage.short_everywhere else 0
+        memory = shortage.most_usable(MEMORY) if MEMORY in shortage.short_on_all_nodes else 0
         # An operator may refuse a memory request that is too low for its other settings.
         if refusal := operator_memory_refusal({MEMORY: memory}, evidence.pod, evidence.cluster):
             notes.append(Row(Label.NOTE, f"{refusal}, so lower that too"))
         step = ManualStep(
             f"Lower the pod's requests to at most {join_names(amounts)}, if that is enough for it",
             tuple(notes),
-            result="the pod fits a node once that has no other workloads",
+            expected_result="the pod fits a node once that has no other workloads",
             repairs_cause=True,
-            in_template=True,
+            changes_template=True,
         )
         yield with_lower_requests(step, highest_requests, evidence)
 
@@ -148,7 +153,7 @@ class RequestRaisedProposer(Proposer):
         """Yield the advice to lower a VPA's startup boost, or an injected container's request."""
         diagnosis = self.diagnosis
         make_step = partial(
-            ManualStep, result="a new pod requests less", remedy=RemedyKind.CORRECT_VALUE
+            ManualStep, expected_result="a new pod requests less", remedy=RemedyKind.CORRECT_VALUE
         )
         if (
             diagnosis.source == Source.VPA
@@ -171,7 +176,7 @@ class RequestRaisedProposer(Proposer):
             diff = metadata_diff(
                 evidence, "annotations", annotation, self._fitting_amount(evidence)
             )
-            yield make_step(action, in_template=True, diff=diff)
+            yield make_step(action, changes_template=True, diff=diff)
         else:
             action = f"Lower the request of {diagnosis.name} in the webhook that injects it"
             yield make_step(action).with_check(
@@ -185,7 +190,7 @@ class RequestRaisedProposer(Proposer):
         """
         resource = self.diagnosis.resource
         shortage = shortage_of(evidence)
-        missing = shortage.need(resource) - shortage.most_free(resource)
+        missing = shortage.requested_amount(resource) - shortage.most_free(resource)
         containers = evidence.pod.spec.containers
         injected = next((each for each in containers if each.name == self.diagnosis.name), None)
         request = injected.resources.requests.get(resource, 0) if injected else 0

@@ -20,7 +20,7 @@ def _propose_last_steps(search: RemedySearch) -> Iterator[Proposal]:
     investigation = search.problem.investigation
     if investigation is None:
         return
-    allowed_fixes = [fix for fix in search.fixes if not fix.veto]
+    allowed_fixes = [fix for fix in search.fixes if not fix.reason_to_avoid]
     usable_fixes = filter(search.review.is_worth_simulating, allowed_fixes)
     offered_edits = tuple(edit for fix in usable_fixes for edit in fix.edits)
     proposer = proposals_for(investigation).proposer

@@ -70,7 +70,7 @@ class ResourceMissingProposer(Proposer):
             yield ManualStep(
                 f"Reserve huge pages of {size} on a node's host, and restart its kubelet",
                 (Row(Label.HARM, "the node has that much less memory for other pods"),),
-                result=f"the node offers {diagnosis.resource}",
+                expected_result=f"the node offers {diagnosis.resource}",
                 remedy=RemedyKind.CREATE_MISSING,
             ).with_check(
                 checks.on_node(
@@ -94,18 +94,21 @@ class ResourceMissingProposer(Proposer):
         nodes_with_hardware = self.diagnosis.hardware
         plugin = self.diagnosis.actor(evidence)
         # `known` is what kschedx's tables say about this kind of plugin.
-        known = plugin.known
-        make_step = partial(ManualStep, result=f"a node offers {resource}")
-        notes = (Row(Label.NOTE, known.check),) if known.check else ()
+        known = plugin.known_product
+        make_step = partial(ManualStep, expected_result=f"a node offers {resource}")
+        notes = (Row(Label.NOTE, known.check_advice),) if known.check_advice else ()
         if not known.per_node:  # a central controller publishes it, and not an agent on each node
-            yield make_step(known.check).with_check(
+            yield make_step(known.check_advice).with_check(
                 checks.warnings("", f"those that name {resource}")
             )
         elif plugin.state is ActorState.READY and plugin.pod:
             doubt = "" if nodes_with_hardware else ", if that has one"
             action = f"Find out why the plugin finds no device on {plugin.node}{doubt}"
             yield make_step(
-                action, notes, confirm=log_command(plugin.pod), look_for="errors of the driver"
+                action,
+                notes,
+                confirm_command=log_command(plugin.pod),
+                look_for="errors of the driver",
             )
         elif plugin.state is ActorState.UNKNOWN and not known.name:
             nodes = join_few_names(shortage_of(evidence).nodes)

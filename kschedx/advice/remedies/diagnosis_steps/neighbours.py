@@ -85,10 +85,10 @@ from kschedx.rows.row import Label, Row
 def partner_pending_steps(diagnosis: PartnerPending, evidence: Evidence) -> Iterator[ManualStep]:
     if diagnosis.mutual:  # each of the two pods waits for the other
         action = "Remove the pod affinity from one of the two"
-        drop = DropPodAffinity(diagnosis.topology_key, diagnosis.selector, anti=False)
+        drop = DropPodAffinity(diagnosis.topology_key, diagnosis.selector, is_anti_affinity=False)
         yield ManualStep(
             action,
-            result="that one can start first",
+            expected_result="that one can start first",
             remedy=RemedyKind.RELAX_RULE,
             diff=diff_of_edits(evidence, drop),
         )
@@ -118,7 +118,7 @@ class NoPartnerProposer(Proposer):
         look_for = f"labels like {self.diagnosis.selector}"
         yield ManualStep(
             "Start the workload that it must run next to, or correct the rule",
-            result="the rule matches a pod",
+            expected_result="the rule matches a pod",
             remedy=RemedyKind.CREATE_MISSING,
         ).with_check(
             checks.get("pods", checks.ALL_NAMESPACES_FLAG, "--show-labels", look_for=look_for)
@@ -163,7 +163,7 @@ class PartnerMisplacedProposer(Proposer):
                 f"Move {join_few_names(distinct_workloads(partners, evidence))} "
                 "to a node with room for this pod too",
                 (Row(Label.HARM, f"restarts {name_pods(diagnosis.partners, evidence)}"),),
-                result=_BOTH_FIT,
+                expected_result=_BOTH_FIT,
                 diff=diff_of(heading, {}, _PLACEHOLDER_SELECTOR, "spec.nodeSelector"),
                 remedy=RemedyKind.MOVE_POD,
             ).with_check(
@@ -183,7 +183,7 @@ class PartnerMisplacedProposer(Proposer):
         return ManualStep(
             action,
             (Row(Label.NOTE, cause).as_detail(), Row(Label.NOTE, note)),
-            result=_BOTH_FIT,
+            expected_result=_BOTH_FIT,
             remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             diff=diff_of("The PipelineRun", {}, node_selector, _TEKTON_SELECTOR_PATH),
         ).with_check(checks.node_labels("a node that suits all its tasks"))
@@ -234,9 +234,9 @@ class MoreReplicasThanDomainsProposer(Proposer):
                     "running replicas keep the old rule, so you may have to delete them in turn",
                 ),
             ),
-            result=f"replicas can share a {domain}",
+            expected_result=f"replicas can share a {domain}",
             remedy=RemedyKind.RELAX_RULE,
-            in_template=True,
+            changes_template=True,
             prefers_anti_affinity=True,
             diff=_preferred_diff(evidence),
         )
@@ -253,7 +253,7 @@ def _with_deletion_of_replica(step: ManualStep, evidence: Evidence) -> ManualSte
     workload = rollable_owner(evidence.pod, snapshot)
     if not (workload and workload.has_ordinals) or operator_of_pod(evidence.pod, snapshot):
         return step
-    preferences = PreferAntiAffinity.for_all(workload.template)
+    preferences = PreferAntiAffinity.for_each_topology_key(workload.template)
     pods = active_pods(pods_of(snapshot, workload))
     running = [pod for pod in pods if pod.spec.node_name]
     if not (preferences and running):
@@ -297,7 +297,7 @@ class KeptApartProposer(Proposer):
         yield ManualStep(
             f"Relabel {name}{and_remove_rule}, if they may run side by side",
             (Row(Label.HARM, f"the pods of {name} must be recreated"),),
-            result=f"no rule keeps the pod apart from {name}",
+            expected_result=f"no rule keeps the pod apart from {name}",
             remedy=RemedyKind.CORRECT_VALUE,
             diff=_relabelling_diff(other_pod, evidence, repels=repels),
         )
@@ -369,7 +369,7 @@ def repelled_steps(diagnosis: Repelled, evidence: Evidence) -> Iterator[ManualSt
             f"Narrow the rule in {join_few_names(distinct_workloads(repelling_pods, evidence))}, "
             "if it is not meant for this pod",
             (Row(Label.HARM, "the pods that have the rule must be recreated"),),
-            result="they no longer repel this pod",
+            expected_result="they no longer repel this pod",
             repairs_cause=True,
             remedy=RemedyKind.RELAX_RULE,
             diff=diff_of(
@@ -398,7 +398,7 @@ def _disable_service_lb_step(balancer: str) -> ManualStep:
     step = ManualStep(
         f"Start every k3s server with --disable=servicelb, if {balancer} serves your Services",
         (Row(Label.HARM, "clients can no longer reach these ports at the addresses of the nodes"),),
-        result="k3s removes the pods of its own load balancer, and their host ports are free",
+        expected_result="k3s removes the pods of its own load balancer, and their host ports are free",
         diff=field_diff(K3S_SETTINGS, "disable", None, ["servicelb"]),
         remedy=RemedyKind.REPAIR_COMPONENT,
     )
@@ -434,7 +434,7 @@ def host_port_in_use_steps(diagnosis: HostPortInUse, evidence: Evidence) -> Iter
         yield ManualStep(
             BUNDLED_SERVICES[holders_service],
             (Row(Label.HARM, "the Ingresses that it serves stop working"),),
-            result="its host ports are free",
+            expected_result="its host ports are free",
             diff=field_diff(K3S_SETTINGS, "disable", None, [holders_service.partition("/")[2]]),
             remedy=remedy,
         ).with_check(
@@ -444,11 +444,11 @@ def host_port_in_use_steps(diagnosis: HostPortInUse, evidence: Evidence) -> Iter
         ports = sorted({cause.port for cause in evidence.causes.all(HostPortTaken)})
         port_names = noun_and_names("port", [str(port) for port in ports])
         yield ManualStep(
-            f"Change {port_names} of Service {evidence.name(service)}, "
+            f"Change {port_names} of Service {evidence.relative_name(service)}, "
             "or give it another type than LoadBalancer",
             (Row(Label.HARM, "its clients must use the new address"),),
-            result="the host ports no longer clash",
-            diff=_ports_diff(f"Service {evidence.name(service)}", ports),
+            expected_result="the host ports no longer clash",
+            diff=_ports_diff(f"Service {evidence.relative_name(service)}", ports),
             remedy=remedy,
         ).with_check(
             checks.get(
@@ -462,7 +462,7 @@ def host_port_in_use_steps(diagnosis: HostPortInUse, evidence: Evidence) -> Iter
         step = RemoveOwnWorkload(
             f"Remove {evidence.own_workload}, "
             f"if {diagnosis.workloads[0]} already does the same job",
-            result="none of its pods is left Pending",
+            expected_result="none of its pods is left Pending",
             remedy=RemedyKind.STOP_OTHER,
         ).with_check(
             checks.get(
@@ -487,7 +487,7 @@ def topology_label_missing_steps(
     if diagnosis.is_on_no_node(evidence) and not diagnosis.intended_key(evidence):
         step = ManualStep(
             f"Give each node the label {key}, or use a topologyKey that they have",
-            result=f"its {diagnosis.rule} no longer excludes the nodes",
+            expected_result=f"its {diagnosis.rule} no longer excludes the nodes",
             remedy=RemedyKind.OPEN_NODE,
             is_guess=is_one_computer(evidence.cluster),  # such a cluster has no real zones
         ).with_check(checks.node_labels("a label that tells the nodes apart"))

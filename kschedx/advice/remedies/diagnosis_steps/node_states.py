@@ -65,12 +65,12 @@ class DrainHeldUpProposer(Proposer):
         harm = f"evicts {name_pods(diagnosis.pods, evidence)}, which may cause downtime"
         # The objects do not show whether anybody has started a drain, hence the "If".
         step = ManualStep(
-            f"If {diagnosis.names} is being drained, loosen PodDisruptionBudget "
-            f"{evidence.name(diagnosis.budget)}",
+            f"If {diagnosis.node_names_text} is being drained, loosen PodDisruptionBudget "
+            f"{evidence.relative_name(diagnosis.budget)}",
             (Row(Label.HARM, harm),),
-            result=f"the drain ends, so that {diagnosis.names} can be uncordoned or replaced",
-            confirm=NO_COMMAND
-            if evidence.snapshot.unknown
+            expected_result=f"the drain ends, so that {diagnosis.node_names_text} can be uncordoned or replaced",
+            confirm_command=NO_COMMAND
+            if evidence.snapshot.unknown_fields
             else kschedx("simulate-drain", node_name),
             remedy=RemedyKind.LOOSEN_BUDGET,
         )
@@ -84,9 +84,9 @@ def unhealthy_nodes_steps(diagnosis: UnhealthyNodes, evidence: Evidence) -> Iter
     """Yield the usual repair for the nodes' problem, unless the nodes have only just joined."""
     if not diagnosis.have_just_joined(evidence):
         yield ManualStep(
-            TROUBLES[diagnosis.key].remedy.format(nodes=diagnosis.names),
-            result="the taint goes once the node has recovered",
-            confirm=kubectl("describe", "node", diagnosis.nodes[0]),
+            TROUBLES[diagnosis.key].remedy.format(nodes=diagnosis.node_names_text),
+            expected_result="the taint goes once the node has recovered",
+            confirm_command=kubectl("describe", "node", diagnosis.nodes[0]),
             look_for="its other conditions, and its events",
             remedy=RemedyKind.OPEN_NODE,
         )
@@ -95,7 +95,7 @@ def unhealthy_nodes_steps(diagnosis: UnhealthyNodes, evidence: Evidence) -> Iter
 def rollout_stuck_steps(_: RolloutStuck, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the repair of unhealthy nodes that would take the new pod beside the old ones."""
     unhealthy = UnhealthyNodes.recognize(evidence)
-    if unhealthy and not set(unhealthy.nodes).isdisjoint(evidence.what_if.recoverable):
+    if unhealthy and not set(unhealthy.nodes).isdisjoint(evidence.what_if.recoverable_nodes):
         for step in unhealthy_nodes_steps(unhealthy, evidence):
             # The node would take this pod, but that does not show that the rollout completes.
             yield replace(step, is_guess=True)
@@ -131,9 +131,9 @@ class NoNetworkPluginProposer(Proposer):
             when = "installs the plugin" if installs else "must run before the plugin works"
             yield ManualStep(
                 f"Let {evidence.own_workload} tolerate {NOT_READY} with every effect, if it {when}",
-                result="its pods may run on nodes that are not ready",
+                expected_result="its pods may run on nodes that are not ready",
                 edits=(AddToleration(Taint(NOT_READY)),),
-                in_template=True,
+                changes_template=True,
                 remedy=RemedyKind.REPAIR_COMPONENT if installs else RemedyKind.ADD_TOLERATION,
             )
 
@@ -142,7 +142,7 @@ class NoNetworkPluginProposer(Proposer):
             result = diagnosis.singular_or_plural(
                 "the node becomes Ready", "the nodes become Ready"
             )
-            yield ManualStep(INSTALL_NETWORK, result=result).with_check(
+            yield ManualStep(INSTALL_NETWORK, expected_result=result).with_check(
                 checks.on_node(node, "ls -l /etc/cni/net.d", "a file of a plugin")
             )
         elif diagnosis.agent_state == ActorState.READY:
@@ -150,7 +150,7 @@ class NoNetworkPluginProposer(Proposer):
             yield ManualStep(
                 f"Check the plugin's configuration in /etc/cni/net.d on {node}, "
                 "and restart the container runtime if it is valid",
-                result=f"{node} becomes Ready",
+                expected_result=f"{node} becomes Ready",
             ).with_check(
                 checks.on_node(node, "ls -l /etc/cni/net.d", "a missing, empty or leftover file")
             )
@@ -171,7 +171,7 @@ class StartupTaintProposer(Proposer):
         return not (affects_new_nodes and any(isinstance(edit, AddNode) for edit in edits))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        actor = evidence.actor(self.diagnosis.need)
+        actor = evidence.find_actor(self.diagnosis.need)
         if self.diagnosis.is_agent_absent:
             yield from self._missing_agent_steps(actor, evidence)
         elif actor.includes_waiting_pod:
@@ -180,8 +180,8 @@ class StartupTaintProposer(Proposer):
             yield ManualStep(
                 f"Let {evidence.own_workload} tolerate the taint {key}",
                 (Row(Label.NOTE, f"it seems to be {actor.name}, which must not wait for itself"),),
-                result="its pods may run on these nodes",
-                in_template=True,
+                expected_result="its pods may run on these nodes",
+                changes_template=True,
                 edits=(AddToleration(Taint(key)),),
                 remedy=RemedyKind.ADD_TOLERATION,
             )
@@ -200,11 +200,15 @@ class StartupTaintProposer(Proposer):
             (Row(Label.NOTE, f"remove it from {source} too, or new nodes get it again"),),
             command=removal.command,
             edits=(removal,),
-            result=diagnosis.singular_or_plural("the node accepts pods", "the nodes accept pods"),
+            expected_result=diagnosis.singular_or_plural(
+                "the node accepts pods", "the nodes accept pods"
+            ),
             remedy=RemedyKind.OPEN_NODE,
         )
         action = "Install its agent again" if is_agent_unknown else f"Install {agent}"
-        install = ManualStep(action, result="it removes the taint", is_guess=is_agent_unknown)
+        install = ManualStep(
+            action, expected_result="it removes the taint", is_guess=is_agent_unknown
+        )
         yield install.with_check(
             checks.get("daemonsets", checks.ALL_NAMESPACES_FLAG, look_for="one that is left of it")
         )

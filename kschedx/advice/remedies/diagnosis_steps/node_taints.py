@@ -72,7 +72,7 @@ class FargateOnlyProposer(Proposer):
             )
         step = ManualStep(
             "Add a node group of EC2 instances",
-            result="the pod can run there",
+            expected_result="the pod can run there",
             remedy=RemedyKind.NEW_POOL,
         ).with_check(
             checks.get("nodes", look_for="a new node whose name does not begin with fargate")
@@ -90,9 +90,11 @@ def _profile_step(evidence: Evidence) -> ManualStep:
         annotation, _ = FARGATE_OPT_OUT
         action = f"{create}, then remove the annotation {annotation} from its template"
         diff = metadata_diff(evidence, "annotations", annotation, None)
-        return ManualStep(action, diff=diff, result=result, remedy=RemedyKind.CORRECT_VALUE)
+        return ManualStep(
+            action, diff=diff, expected_result=result, remedy=RemedyKind.CORRECT_VALUE
+        )
     if not evidence.pod_exists:
-        return ManualStep(create, result=result, remedy=RemedyKind.CREATE_MISSING)
+        return ManualStep(create, expected_result=result, remedy=RemedyKind.CREATE_MISSING)
 
     # EKS matches a pod to a profile only when the pod is created, so this one must be replaced.
     # `kubectl rollout restart` works only for the built-in kinds of workloads.
@@ -103,7 +105,7 @@ def _profile_step(evidence: Evidence) -> ManualStep:
             f"{create}, then restart {name}",
             (Row(Label.HARM, f"restarts all pods of {name}"),),
             kubectl("rollout", "restart", reference, "-n", pod.namespace),
-            result=result,
+            expected_result=result,
             remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
         )
     return recreate_step(evidence, verb=f"{create}, then delete", result=result)
@@ -127,14 +129,14 @@ class ControlPlaneOnlyProposer(Proposer):
         machines = checks.get(*OPENSHIFT_MACHINES, look_for="a worker that is not Running")
         action = "Find out why no worker has joined, or add one"
         yield ManualStep(
-            action, result="the pod can run on a worker", remedy=RemedyKind.ADD_MACHINES
+            action, expected_result="the pod can run on a worker", remedy=RemedyKind.ADD_MACHINES
         ).with_check(machines)
         patch = compact_json({"spec": {"mastersSchedulable": True}})
         yield ManualStep(
             "Let OpenShift schedule pods on the control plane",
             (Row(Label.HARM, "any pod may then use these nodes"),),
             kubectl("patch", *OPENSHIFT_SCHEDULER, "--type=merge", "-p", patch),
-            result="OpenShift removes the taint",
+            expected_result="OpenShift removes the taint",
             remedy=RemedyKind.OPEN_NODE,
         )
 

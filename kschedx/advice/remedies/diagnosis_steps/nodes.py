@@ -83,8 +83,8 @@ def invalid_comparison_steps(
     """Yield the advice for a node affinity that uses Gt or Lt with a value that is no integer."""
     yield ManualStep(
         f"Replace {diagnosis.value} with an integer in the node affinity",
-        result="the rule can match a node",
-        in_template=True,
+        expected_result="the rule can match a node",
+        changes_template=True,
         remedy=RemedyKind.CORRECT_VALUE,
         diff=diff_of_edits(
             evidence, CorrectValue("value", diagnosis.value, "INTEGER", r"values/\d+")
@@ -117,7 +117,7 @@ class NoMatchingNodeProposer(Proposer):
             yield edit, AddToleration(Taint(correction.key, "", NO_SCHEDULE))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        if evidence.gap:  # the input omits fields, so nothing can be simulated
+        if evidence.input_gap:  # the input omits fields, so nothing can be simulated
             yield from usual_steps(evidence)
             yield save_objects_step(
                 evidence.snapshot, needed_resources(evidence.pod, evidence.snapshot)
@@ -134,7 +134,9 @@ class NoMatchingNodeProposer(Proposer):
         ):
             place = unmet.key.rpartition("/")[2]  # "zone" or "region"
             action = f"Give each node the label {unmet.key}, with the name of its {place}"
-            step = ManualStep(action, result="the nodes meet the rule", remedy=RemedyKind.OPEN_NODE)
+            step = ManualStep(
+                action, expected_result="the nodes meet the rule", remedy=RemedyKind.OPEN_NODE
+            )
             check = checks.node_labels(f"another label that names the {place}")
             yield with_node_label(step.with_check(check), unmet.key)
 
@@ -144,16 +146,16 @@ def no_nodes_steps(diagnosis: NoNodes, evidence: Evidence) -> Iterator[ManualSte
     if not evidence.gets_new_node:
         yield ManualStep(
             "Add a node pool, or scale one up from zero",
-            confirm=kubectl("get", "nodes"),
+            confirm_command=kubectl("get", "nodes"),
             look_for="a node with the status Ready",
-            result="the cluster gets a node",
+            expected_result="the cluster gets a node",
             remedy=RemedyKind.NEW_POOL,
         )
         yield ManualStep(
             "Read the kubelet's log on a machine, if any runs",
-            confirm=checks.KUBELET_LOG_COMMAND,
+            confirm_command=checks.KUBELET_LOG_COMMAND,
             look_for="missing credentials, or no route to the API server",
-            changes=False,
+            makes_change=False,
             remedy=RemedyKind.ADD_MACHINES,
         )
 
@@ -181,7 +183,7 @@ class NamedNodeMissingProposer(Proposer):
             yield ManualStep(
                 "Delete the pod, unless its controller does so first",
                 command=delete_command(pod_keys),
-                result=_NONE_PENDING,
+                expected_result=_NONE_PENDING,
                 deleted_pods=pod_keys,
                 remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             )
@@ -204,7 +206,7 @@ class NamedNodeMissingProposer(Proposer):
         yield ManualStep(
             f"Bring {missing_nodes} back, or name another node in the rule",
             (data_doubt,) if has_data else (),
-            result="the rule matches a node",
+            expected_result="the rule matches a node",
             diff=diff if diff.lines else None,
             remedy=RemedyKind.OPEN_NODE,
         ).with_check(checks.node_labels("a node that has taken its place"))
@@ -225,14 +227,14 @@ class NamedNodeMissingProposer(Proposer):
         if custom_resource is None:
             step = RemoveOwnWorkload(
                 f"Remove {target}, if {node} is gone for good and it was only needed there",
-                result=_NONE_PENDING,
+                expected_result=_NONE_PENDING,
                 remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             ).with_check(check)
             return with_delete_command(step, owner, evidence.snapshot)
         return RemoveOwnWorkload(
             f"Remove {target} through its owner {custom_resource}, if {node} is gone for good",
             (Row(Label.NOTE, "follow the operator's procedure for a lost node"),),
-            result=_NONE_PENDING,
+            expected_result=_NONE_PENDING,
             remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
         ).with_check(check)
 
@@ -272,7 +274,7 @@ def guess_label_value(unmet: FailedRequirement, evidence: Evidence) -> str:
         nodes = evidence.cluster.nodes
         target_pools = evidence.target_pools
         is_large_cluster = target_pools.prefers_pool_names
-        tolerated_nodes = target_pools.access.tolerated if is_large_cluster else ()
+        tolerated_nodes = target_pools.node_access.tolerated if is_large_cluster else ()
         tolerated_pools = values & {nodes[name].labels.get(unmet.key) for name in tolerated_nodes}
         candidate_sets += [values, tolerated_pools]
     for candidates in candidate_sets:
@@ -286,8 +288,8 @@ def _may_get_node(evidence: Evidence) -> bool:
     if (scale_up := evidence.scale_up) is None:
         return False
     forecast = scale_up.forecast
-    has_pool = forecast.suitable_groups or any(pool.is_selected for pool in forecast.own_pools)
-    return bool(has_pool or scale_up.adds or scale_up.obstacle or forecast.node)
+    has_pool = forecast.suitable_groups or any(pool.is_selected for pool in forecast.target_pools)
+    return bool(has_pool or scale_up.adds or scale_up.obstacle or forecast.expected_node)
 
 
 # The fixes for a pod whose rules are not those of its current template.
@@ -325,8 +327,8 @@ class AddedNodeRuleProposer(Proposer):
             value = evidence.pod.spec.node_selector.get(diagnosis.key)
             yield ManualStep(
                 f"Give the template of {evidence.own_workload} the rule {rule} too",
-                result="it creates no pod for the nodes that fail the rule",
-                in_template=True,
+                expected_result="it creates no pod for the nodes that fail the rule",
+                changes_template=True,
                 remedy=RemedyKind.RELAX_RULE,
                 diff=self._copy_rule_diff(evidence),
                 edits=() if value is None else (AddNodeSelector(diagnosis.key, value),),
@@ -335,7 +337,7 @@ class AddedNodeRuleProposer(Proposer):
     def _install_runtime_step(self, evidence: Evidence) -> ManualStep:
         """Return the advice for a nodeSelector that comes from the pod's RuntimeClass."""
         # If the template does not name the RuntimeClass, the user cannot remove it there.
-        added_rules = evidence.template_differences.added
+        added_rules = evidence.template_differences.added_rules
         is_class_added = any(rule.kind is RuleKind.RUNTIME_CLASS for rule in added_rules)
         note = Row(Label.NOTE, "if the pod can do without, remove its runtimeClassName instead")
         runtime_class = self.diagnosis.runtime_class
@@ -343,7 +345,7 @@ class AddedNodeRuleProposer(Proposer):
         return ManualStep(
             f"Install that runtime on a node, and label it {self.diagnosis.requirement}",
             () if is_class_added else (note,),
-            result="that node meets the rule",
+            expected_result="that node meets the rule",
             remedy=RemedyKind.OPEN_NODE,
         ).with_check(check)
 

@@ -160,7 +160,7 @@ def _subordinate_to_lead(steps: list[ManualStep], lead_step: ManualStep) -> list
     useful_steps = []
     for step in steps:
         # The lead already says where to look, so a step that only reads or waits is dropped.
-        if step.changes or step.is_always_shown:
+        if step.makes_change or step.is_always_shown:
             # Fixes are sorted by kind. As a guess, a step of an earlier kind stays behind the lead.
             is_guess = step.is_guess or step.remedy < lead_step.remedy
             useful_steps.append(replace(step, is_guess=is_guess))
@@ -184,8 +184,8 @@ def lead_steps(lead: Lead) -> Iterator[ManualStep]:
     match lead.code, facts.actor or facts.item:
         case _, Actor() as actor:
             yield from _actor_steps(lead, actor, facts)
-        case "similar-name", _ if facts.meant:  # a wrong value, and the one probably meant
-            yield edit_step(CorrectValue.of(facts.meant), evidence)
+        case "similar-name", _ if facts.meant_value:  # a wrong value, and the one probably meant
+            yield edit_step(CorrectValue.of(facts.meant_value), evidence)
         case "revision-changed", Workload() as workload:
             yield from _revision_steps(lead, workload, facts)
         case "pod-outdated", Object() as item:
@@ -196,12 +196,12 @@ def lead_steps(lead: Lead) -> Iterator[ManualStep]:
             yield ManualStep(
                 f"Check the logs of the kubelet and the container runtime of {facts.node}",
                 (Row(Label.NOTE, "until the node is repaired, a cordon keeps new pods away"),),
-                result="once it is repaired, new pods start there",
+                expected_result="once it is repaired, new pods start there",
             ).with_check(checks.kubelet_log(facts.node))
         case "condition", Node() as node:
             yield ManualStep(
                 f"Repair {node.name}, beginning with its container runtime and its kubelet",
-                result="the node becomes Ready",
+                expected_result="the node becomes Ready",
             ).with_check(checks.describe_object(node, "its other conditions, and its events"))
         case "condition" | "warning", Object() as item:
             yield _read_error_step(item, evidence)
@@ -209,9 +209,9 @@ def lead_steps(lead: Lead) -> Iterator[ManualStep]:
 
 def _revision_steps(lead: Lead, workload: Workload, facts: LeadFacts) -> Iterator[ManualStep]:
     """Yield the steps that take back what the workload's latest revision has changed."""
-    if facts.meant:
-        yield edit_step(RestoreValue.of(facts.meant), facts.evidence, is_sure=True)
-    if facts.is_scheduled and (undo := UndoRollout.of(workload, facts.evidence.snapshot)):
+    if facts.meant_value:
+        yield edit_step(RestoreValue.of(facts.meant_value), facts.evidence, is_sure=True)
+    if facts.has_scheduled_new_pod and (undo := UndoRollout.of(workload, facts.evidence.snapshot)):
         is_cause = lead.certainty is Certainty.PROBABLE
         yield replace(undo.as_manual_step(is_cause=is_cause), edits=(undo,))
 
@@ -231,21 +231,21 @@ def _delete_outdated_step(item: Object, evidence: Evidence) -> ManualStep:
         return ManualStep(
             f"Delete the pod, so that {object_name(owner, item.namespace)} recreates it",
             command=delete_command([item.key]),
-            result="the new pod has the current template",
+            expected_result="the new pod has the current template",
             deleted_pods=(item.key,),
             remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
         )
     return ManualStep(
         f"Delete Job {item.name}",
         command=kubectl("delete", "job", item.name, "-n", item.namespace),
-        result="the next run has the current template",
+        expected_result="the next run has the current template",
         remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
     )
 
 
 def _register_node_step(name: str) -> ManualStep:
     """Return the step for a machine that has no Node object. `name` is empty if it is unknown."""
-    make_step = partial(ManualStep, result="a node joins the cluster")
+    make_step = partial(ManualStep, expected_result="a node joins the cluster")
     if name:
         return make_step(
             f"Restart the kubelet of {name}, as it registers its Node only when it starts",
@@ -275,8 +275,8 @@ def _actor_steps(lead: Lead, actor: Actor, facts: LeadFacts) -> Iterator[ManualS
             step = _repair_pod_step(actor_title(actor, program), actor.pod, facts)
         else:
             step = _provide_pod_step(actor, program, facts)
-        if step.changes and not step.result:
-            step = replace(step, result=actor.need.result)
+        if step.makes_change and not step.expected_result:
+            step = replace(step, expected_result=actor.need.result_clause)
         yield _with_doubt(step, actor, program)
     else:
         yield check_component_step(actor)
@@ -296,9 +296,9 @@ def _restart_leader_step(actor: Actor) -> ManualStep | None:
         return None
     return ManualStep(
         f"Read the log of {actor.name} on {host}, and restart it there",
-        (ASK_PROVIDER,) if actor.known.may_be_hidden else (),
-        result="a new leader takes over",
-        confirm=describe_command(lease),
+        (ASK_PROVIDER,) if actor.known_product.may_be_hidden else (),
+        expected_result="a new leader takes over",
+        confirm_command=describe_command(lease),
         look_for="a new Holder Identity",
     )
 
@@ -307,7 +307,9 @@ def _end_deadlock_step(need: Need, program: Program) -> ManualStep:
     """Return the step for a program that waits for a volume or a webhook that it provides."""
     name = program.title()
     action = _DEADLOCK_ACTIONS[need.kind].format(name)
-    step = ManualStep(action, result=f"{name} can start").with_check(_DEADLOCK_CHECKS[need.kind])
+    step = ManualStep(action, expected_result=f"{name} can start").with_check(
+        _DEADLOCK_CHECKS[need.kind]
+    )
     if need.kind is NeedKind.WEBHOOK:
         rule = {"key": _NAMESPACE_NAME_LABEL, "operator": "NotIn", "values": [program.namespace]}
         after = {"matchExpressions": [rule]}
@@ -320,7 +322,7 @@ def _with_doubt(step: ManualStep, actor: Actor, program: Program) -> ManualStep:
     """Return the step with an Unsure row, unless it is certain that `program` is the actor."""
     if actor.certainty is Certainty.SEEN:
         return step
-    doubt = Row(Label.UNSURE, f"whether that {program.kind} is meant to {actor.need.task}")
+    doubt = Row(Label.UNSURE, f"whether that {program.kind} is meant to {actor.need.actor_task}")
     return replace(step, notes=(*step.notes, doubt))
 
 
@@ -335,16 +337,18 @@ def _repair_pod_step(actor_name: str, pod: Pod, facts: LeadFacts) -> ManualStep:
         return ManualStep(action, diff=diff).with_check(log)
 
     # There is no log to read, so the user should ask kschedx about the actor's pod.
-    step = ManualStep(f"Repair {actor_name}", confirm=kschedx("why", pod.key))
-    actor_diagnosis = facts.followed
+    step = ManualStep(f"Repair {actor_name}", confirm_command=kschedx("why", pod.key))
+    actor_diagnosis = facts.actor_diagnosis
     if actor_diagnosis is None:
         return step
     deeper_steps = Proposals(actor_diagnosis).manual_steps
     if any(lead.code == CIRCLE for lead in actor_diagnosis.leads):
         # The pods wait for each other, so the answer of `kschedx why` would only point back here.
-        deeper_checks = (Check(s.confirm, s.look_for) for s in deeper_steps if s.confirm)
+        deeper_checks = (
+            Check(s.confirm_command, s.look_for) for s in deeper_steps if s.confirm_command
+        )
         step = step.with_check(next(deeper_checks, checks.describe_object(pod, "its events")))
-    if deeper_steps and deeper_steps[0].changes:
+    if deeper_steps and deeper_steps[0].makes_change:
         return replace(step, notes=(Row(Label.NOTE, f"for its pod: {deeper_steps[0].action}"),))
     return step
 
@@ -376,9 +380,9 @@ def _provide_pod_step(actor: Actor, program: Program, facts: LeadFacts) -> Manua
         return daemon_nodes.step_to_run_agent_on_node(action, workload, node)
 
     # The actor's workload has a diagnosis of its own, which says why it has no pod.
-    if facts.followed and (deeper_steps := Proposals(facts.followed).manual_steps):
+    if facts.actor_diagnosis and (deeper_steps := Proposals(facts.actor_diagnosis).manual_steps):
         # The template and the result in that step are the actor's, and not the user's pod's.
-        return replace(deeper_steps[0], in_template=False, result="", edits=())
+        return replace(deeper_steps[0], changes_template=False, expected_result="", edits=())
 
     if not workload.one_per_node and workload.replicas == 0:
         scale_up = ManualStep(f"Scale {name} to 1 replica, unless it was stopped on purpose")

@@ -50,7 +50,7 @@ def can_reach_cause(step: ManualStep, search: RemedySearch) -> bool:
     rule that blocks the pod does not come from the template.
     """
     investigation = search.problem.investigation
-    if investigation is None or not step.in_template:
+    if investigation is None or not step.changes_template:
         return True
     evidence = investigation.evidence
     if search.problem.has_outdated_template and propose_recreating_job(evidence, search.scheduler):

@@ -34,9 +34,9 @@ def simulated_step(fix: Fix, pod: Pod, outcomes: OutcomeSimulator) -> Fix:
     """
     step = fix.manual_step
     snapshot = outcomes.cluster.snapshot
-    if not (step and step.edits and are_supported(step.edits, snapshot)) or snapshot.unknown:
+    if not (step and step.edits and are_supported(step.edits, snapshot)) or snapshot.unknown_fields:
         return fix
-    outcome = outcomes.of(step.edits, pod)
+    outcome = outcomes.outcome_of(step.edits, pod)
     if outcome and outcome.stop and _corrects_unread_field(step.edits, pod):
         steps = [edit.step(pod, outcomes.cluster) for edit in step.edits]
         outcome = outcomes.of_steps(steps, step.edits, pod) or outcome
@@ -58,7 +58,7 @@ def _as_edits(fix: Fix) -> Fix:
         delivery=Delivery(),
         trial=Trial(),
         source_step=step,
-        stated_kind=step.remedy,
+        remedy_kind_override=step.remedy,
     )
 
 
@@ -77,13 +77,13 @@ def _simulated_for_actor(fix: Fix, actor: Actor, outcomes: OutcomeSimulator) -> 
     name = object_name(daemon_set)
     if actor.node not in outcome.nodes or not outcome.reaches_goal:
         row = result_row(f"this alone is not enough for {name} to run on {actor.node}")
-        return _as_edits(fix).in_doubt().with_rows(row)
+        return _as_edits(fix).marked_uncertain().with_rows(row)
     return (
         _as_edits(fix)
-        .in_doubt()
+        .marked_uncertain()
         .with_rows(
             result_row(f"{name} gets a pod on {join_few_names(outcome.nodes)}"),
-            assumption_row(f"then {actor.need.result}"),
+            assumption_row(f"then {actor.need.result_clause}"),
         )
     )
 
@@ -91,7 +91,7 @@ def _simulated_for_actor(fix: Fix, actor: Actor, outcomes: OutcomeSimulator) -> 
 def _simulate_remaining_steps(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the simulated form of each step with edits that no remedy has replaced."""
     investigation = search.problem.investigation
-    outcomes = search.outcomes
+    outcomes = search.outcome_simulator
     if investigation is None or outcomes is None or search.is_tested_with_change:
         return
     has_node = investigation.evidence.placement is not None

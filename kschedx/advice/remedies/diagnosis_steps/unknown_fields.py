@@ -60,7 +60,7 @@ def is_certain(fix: Fix, evidence: Evidence) -> bool:
     """
     pod = evidence.pod
     snapshot = evidence.snapshot
-    recorded_message = evidence.agreement.recorded
+    recorded_message = evidence.message_agreement.recorded
     if not fix.is_simulated or any(_patches_unknown_field(step, snapshot) for step in fix.steps):
         return fix.codes == (ManualStep.code,)  # certain only if it is a lone manual step
     missing_fields = describe_missing_fields(pod, snapshot)
@@ -86,7 +86,7 @@ def is_certain(fix: Fix, evidence: Evidence) -> bool:
     lacks_only_affinities = missing_fields in ((AFFINITY,), (OTHER_RULES,))
     return (
         lacks_only_affinities
-        and not (has_other_rules or fix.trial.evicts)
+        and not (has_other_rules or fix.trial.evicted_pods)
         and _PROVABLE_EDITS.issuperset(fix.codes)
         and gives_same_reasons(recorded_message, evidence.attempt.message)
         and _is_proved_by_replicas(fix, evidence)
@@ -103,7 +103,7 @@ def _is_proved_by_replicas(fix: Fix, evidence: Evidence) -> bool:
     pod = evidence.attempt.pod
     nodes = evidence.cluster.nodes
     owner = pod.pod.metadata.controller
-    if owner is None or not workload_kind(owner).holds_one_revision or not fix.trial.nodes:
+    if owner is None or not workload_kind(owner).holds_one_revision or not fix.trial.best_nodes:
         return False
 
     owner_key = f"{pod.pod.namespace}/{owner.name}"
@@ -125,9 +125,9 @@ def _is_proved_by_replicas(fix: Fix, evidence: Evidence) -> bool:
     for node_name, count in replicas_per_node.items():
         if count > 1:
             safe_keys.update(nodes[node_name].labels)
-    target_nodes = list(fix.trial.nodes)
+    target_nodes = list(fix.trial.best_nodes)
     if fix.trial.waiting_count:  # several pods wait, and may be spread over all nodes that fit
-        target_nodes += fix.trial.other_nodes or ()
+        target_nodes += fix.trial.lower_scoring_nodes or ()
     return all(
         replicas_per_node[name] and safe_keys and safe_keys.issuperset(nodes[name].labels)
         for name in target_nodes

@@ -162,13 +162,13 @@ class InWorkload(Edit):
         return self.edit.proviso
 
     def describe(self, scope: FixScope) -> str:
-        return self.edit.describe(replace(scope, source=self.workload))
+        return self.edit.describe(replace(scope, spec_source=self.workload))
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         """Return one clause for all the workloads; "" if their edits are worded differently."""
         wrappers = (self, *others)
         workloads = list(dict.fromkeys(wrapper.workload for wrapper in wrappers))
-        joint_scope = replace(scope, source=join_few_names(workloads))
+        joint_scope = replace(scope, spec_source=join_few_names(workloads))
         clauses = {wrapper.edit.describe(joint_scope) for wrapper in wrappers}
         return "" if len(clauses) > 1 else clauses.pop()
 

@@ -6,7 +6,7 @@ always the final state of the simulated drain or upgrade, and a `LivePod` is a p
 simulation. Budgets are given as "namespace/name".
 
 An operator may write a budget itself; `writer_of` then gives its custom resource. A budget
-`never_allows` an eviction if even all its pods being Ready would not be enough.
+`budget_always_blocks` an eviction if even all its pods being Ready would not be enough.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -75,27 +75,27 @@ def _steps_to_satisfy_budget(
 
     If `has_fix`, a tested fix already deals with Pending pods, so they get no advice.
     """
-    if not simulated.blocked:
+    if not simulated.blocked_pods:
         return
-    blocked = simulated.blocked[0]
+    blocked = simulated.blocked_pods[0]
     operators = simulated.operators
     world = simulated.world
     for key in blocked.budgets:
         # An obstacle is the reason why an operator lets its budget keep the pod.
-        obstacle = operators.obstacle(key, blocked.pod)
+        obstacle = operators.eviction_hold(key, blocked.pod)
         if obstacle and obstacle.advice:
             command = (
                 kubectl("uncordon", blocked.pod.node) if obstacle.advises_uncordon else NO_COMMAND
             )
-            step = ManualStep(obstacle.advice, command=command, result=_ALLOWS_EVICTION)
+            step = ManualStep(obstacle.advice, command=command, expected_result=_ALLOWS_EVICTION)
             yield step if command else step.with_check(budget_check(key))
         if mover := operators.mover_pod(key):
             yield mover_step(simulated, blocked.pod, mover)
 
-        is_refusing = operators.writer_of(key) or blocked.why is BlockReason.BUDGET
-        if not is_refusing or simulated.never_allows(key, blocked.pod):
+        is_refusing = operators.writer_of(key) or blocked.block_reason is BlockReason.BUDGET
+        if not is_refusing or simulated.budget_always_blocks(key, blocked.pod):
             continue  # more Ready pods would not help
-        pods = [obstacle.waits_for] if obstacle else covered_pods(world, key)
+        pods = [obstacle.awaited_pod] if obstacle else covered_pods(world, key)
         # A pod that only the simulation has created does not exist, and cannot be repaired.
         real_pods = [p for p in pods if p and not (p.terminal or simulated.is_new(p))]
         if first_down_pod(live for live in real_pods if live.node or not has_fix):
@@ -103,7 +103,9 @@ def _steps_to_satisfy_budget(
             yield _repair_step(awaited, world.initial.cluster)
         elif not obstacle:
             # New pods that fail are assumed to have the fault of the evicted ones.
-            failing = world.initial.unready.failing_pods_of(world.store.workload_of(blocked.pod))
+            failing = world.initial.unready_pods.failing_pods_of(
+                world.store.workload_of(blocked.pod)
+            )
             if failing:
                 yield _repair_step(failing[:1], world.initial.cluster)
 
@@ -117,7 +119,7 @@ def _pods_to_get_ready(
     prefer pods without a node, or pods with one.
     """
     status = simulated.world.snapshot.all(PodDisruptionBudget)[key].status
-    drained_node = simulated.blocked[0].pod.node
+    drained_node = simulated.blocked_pods[0].pod.node
     up: list[LivePod] = []
     down: list[LivePod] = []
     for live in pods:
@@ -141,15 +143,15 @@ def _pods_to_get_ready(
 
 def stuck_drain_check(simulated: SimulatedMaintenance) -> Check:
     """Return a read-only command that shows more about a stuck drain for which no fix is known."""
-    if simulated.blocked:
-        blocked = simulated.blocked[0]
+    if simulated.blocked_pods:
+        blocked = simulated.blocked_pods[0]
         if blocked.budgets:
             budget = simulated.world.snapshot.all(PodDisruptionBudget)[blocked.budgets[0]]
             return checks.describe_object(budget, "its events, and the owner who can loosen it")
         # A pod that only the simulation has created does not exist, so no command can show it.
         if not simulated.is_new(blocked.pod):
             return checks.describe_object(blocked.pod.pod, "its controller, and its last events")
-    node = simulated.stopped_at or simulated.maintenance.nodes[0]
+    node = simulated.stuck_node_name or simulated.maintenance.nodes[0]
     return checks.node_pods(node, "the pods that have to leave")
 
 
@@ -162,9 +164,9 @@ def _repair_step(pods: Sequence[LivePod], cluster: ClusterView) -> ManualStep:
     names = noun_and_names("pod", [live.key for live in pods])
     wanted_state = "replaced" if all(live.terminating for live in pods) else "Ready"
     action = f"Get {names} {wanted_state} first"
-    step = ManualStep(action, result=_ALLOWS_EVICTION)
+    step = ManualStep(action, expected_result=_ALLOWS_EVICTION)
     if not first_pod.node or first_pod.terminating:
-        return replace(step, confirm=kschedx("why", first_pod.key))
+        return replace(step, confirm_command=kschedx("why", first_pod.key))
 
     fault = fault_of(first_pod.pod, cluster)
     if fault is None or not fault.container or not _has_failing_container(first_pod.pod):
@@ -198,7 +200,7 @@ def _deletion_step(live: LivePod) -> ManualStep:
     step = ManualStep(
         f"Delete pod {live.key}, which is not Ready, so that it is replaced",
         command=delete_command([live.key]),
-        result=f"{_ALLOWS_EVICTION}, once the new pod is Ready",
+        expected_result=f"{_ALLOWS_EVICTION}, once the new pod is Ready",
         deleted_pods=(live.key,),
     )
     return step.with_check(_events_check(live))
@@ -226,21 +228,21 @@ def _steps_for_tied_pod(
     )
     list_pods = kubectl("get", "pods", "-n", awaited.pod.namespace, "-o", "wide")
 
-    if replacement is not None and replacement.comes_back is NodeReturn.NEW_NAME:
+    if replacement is not None and replacement.node_return is NodeReturn.NEW_NAME:
         # The upgrade removes the node for good.
         look_for = f"the nodes of the pods of {owner}"
         yield ManualStep(
             "Upgrade the nodes in place, so that they keep their names and disks",
-            confirm=list_pods,
+            confirm_command=list_pods,
             look_for=look_for,
-            result=f"the pods of {owner} start again on the nodes that they are tied to",
+            expected_result=f"the pods of {owner} start again on the nodes that they are tied to",
         )
         yield ManualStep(
             f"Add the new nodes first, and move the data of {owner} to them",
             (Row(Label.NOTE, "then remove its pods from the old nodes, one node at a time"),),
-            confirm=list_pods,
+            confirm_command=list_pods,
             look_for=look_for,
-            result="no pod is tied to an old node",
+            expected_result="no pod is tied to an old node",
         )
     elif claims and blocked.node == node:
         # Both pods are on one node, so the drain of that node waits for itself.
@@ -259,7 +261,7 @@ def _steps_for_tied_pod(
             f"Delete the pods of {owner} on {node} while the drain waits",
             (Row(Label.HARM, harm),),
             join_commands(commands),
-            result="the drain goes on",
+            expected_result="the drain goes on",
             deleted_pods=to_delete,
             remedy=RemedyKind.DRAIN_FLAG,
         )
@@ -270,31 +272,31 @@ def _steps_for_tied_pod(
                 Row(Label.NOTE, f"repeat that for any other pod that is tied to {node}"),
             ),
             loses_data=True,
-            confirm=list_pods,
+            confirm_command=list_pods,
             look_for=f"Ready pods of {owner} on other nodes",
-            result="the pod starts with an empty volume, if another node can provide one",
+            expected_result="the pod starts with an empty volume, if another node can provide one",
             remedy=RemedyKind.LOSE_DATA,
         )
 
 
 def _operator_budget_steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualStep]:
     """Yield the advice for those budgets of the first blocked pod that a known operator writes."""
-    if not simulated.blocked:
+    if not simulated.blocked_pods:
         return
-    blocked = simulated.blocked[0]
+    blocked = simulated.blocked_pods[0]
     for key in blocked.budgets:
         managed = simulated.operators.writer_of(key)  # the operator's custom resource, or None
-        if managed and managed.rules.advice and simulated.never_allows(key, blocked.pod):
+        if managed and managed.rules.advice and simulated.budget_always_blocks(key, blocked.pod):
             note = f"{managed.rules.operator} reverts changes to the budget itself"
             yield ManualStep(
                 f"Change {managed}: {managed.rules.advice}",
                 (Row(Label.NOTE, note),),
-                result=_ALLOWS_EVICTION,
+                expected_result=_ALLOWS_EVICTION,
                 remedy=RemedyKind.LOOSEN_BUDGET,
             ).with_check(budget_check(key))
-        obstacle = simulated.operators.obstacle(key, blocked.pod)
+        obstacle = simulated.operators.eviction_hold(key, blocked.pod)
         awaited = (
-            obstacle.waits_for if obstacle else first_down_pod(covered_pods(simulated.world, key))
+            obstacle.awaited_pod if obstacle else first_down_pod(covered_pods(simulated.world, key))
         )
         if managed and awaited and not awaited.node and not run.lost_claims:
             yield from _steps_for_tied_pod(simulated, awaited, blocked.pod)
@@ -309,13 +311,13 @@ def _last_resort_steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterat
         yield ManualStep(
             "Copy the data off each node before it is replaced, unless other replicas have it",
             (Row(Label.NOTE, "then delete the claim and its pod"),),
-            confirm=kubectl("describe", "pv", *volumes),
+            confirm_command=kubectl("describe", "pv", *volumes),
             look_for="the node and the path of the data",
-            result="the pod starts on a new node, with an empty volume",
+            expected_result="the pod starts on a new node, with an empty volume",
             remedy=RemedyKind.LOSE_DATA,
         )
 
-    timed_out_nodes = [drained.node for drained in simulated.drained if drained.out_of_time]
+    timed_out_nodes = [drained.node for drained in simulated.node_drains if drained.out_of_time]
     if simulated.maintenance.replacement and timed_out_nodes:
         options = replace(simulated.maintenance.options, timeout_seconds=0)  # 0 means no limit
         yield ManualStep(
@@ -325,6 +327,6 @@ def _last_resort_steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterat
                 *option_harm_rows(options),
             ),
             drain_command(timed_out_nodes[:1], options),
-            result="the pods have time to stop",
+            expected_result="the pods have time to stop",
             remedy=RemedyKind.DRAIN_FLAG,
         )

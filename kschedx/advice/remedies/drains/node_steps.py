@@ -57,7 +57,7 @@ def with_drain_commands(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
         return _without_drain(fix) if len(fix.edits) > 1 or plan.replacement else fix
     # The default strategy drains and uncordons each node in turn, as a user can do by hand. Any
     # other is that of a service, which runs the drains itself.
-    strategy = replace(plan.replacement or NodeReplacement(), allocatable=())
+    strategy = replace(plan.replacement or NodeReplacement(), allocatable_changes=())
     if strategy != NodeReplacement():
         return fix
 
@@ -66,7 +66,7 @@ def with_drain_commands(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
     if options_edit is None:
         flags = sorted(plan.options.flags)
     else:
-        flags = sorted({*options_edit.all_options, *options_edit.added})
+        flags = sorted({*options_edit.all_options, *options_edit.added_options})
 
     code = order_edit.code
     steps = [step for step in fix.steps if step.code not in (code, AddDrainOptions.code)]

@@ -45,9 +45,9 @@ def mover_step(simulated: SimulatedMaintenance, blocked: LivePod, mover: LivePod
         action = "Run the drain: its first attempt to evict the pod tells the operator to move it"
         return ManualStep(
             action,
-            confirm=log,
+            confirm_command=log,
             look_for=look_for,
-            result="the drain goes on",
+            expected_result="the drain goes on",
             remedy=RemedyKind.STEP_ASIDE,
         )
     action = f"See whether {mover.key} has the pod moved once its eviction is refused"
@@ -56,9 +56,9 @@ def mover_step(simulated: SimulatedMaintenance, blocked: LivePod, mover: LivePod
 
 def unsimulated_operator_steps(simulated: SimulatedMaintenance) -> Iterator[ManualStep]:
     """Yield the advice for the first blocking budget whose operator is not simulated."""
-    if not simulated.blocked:
+    if not simulated.blocked_pods:
         return
-    blocked = simulated.blocked[0]
+    blocked = simulated.blocked_pods[0]
     for key in blocked.budgets:
         owner = simulated.operators.unknown_owner(key)  # the custom resource that owns the budget
         if not owner:
@@ -106,14 +106,14 @@ def _single_instance_steps(
             f"Set {operator.instances}: 2 in {name}",
             (copy_note,),
             diff=field_diff(name, operator.instances, 1, 2),
-            result="the operator switches over to the new instance, and the pod can go",
+            expected_result="the operator switches over to the new instance, and the pod can go",
             remedy=RemedyKind.STEP_ASIDE,
         ),
         ManualStep(
             f"Set {operator.switch}: false in {name}",
             (downtime,),
             diff=field_diff(name, operator.switch, None, after=False),
-            result="the operator removes the budget",
+            expected_result="the operator removes the budget",
             remedy=RemedyKind.LOOSEN_BUDGET,
         ),
     ]
@@ -134,7 +134,7 @@ def _cordon_or_inspect_step(
         return ManualStep(
             f"Cordon {blocked.node}, and see whether the operator reacts within a few minutes",
             command=command,
-            result="the operator may move the pod or lift its budget",
+            expected_result="the operator may move the pod or lift its budget",
             remedy=RemedyKind.STEP_ASIDE,
         ).with_check(budget_check(key))
     in_namespace = "-n", key.partition("/")[0]

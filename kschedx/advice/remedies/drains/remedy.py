@@ -71,9 +71,9 @@ PREFERRED_REMEDIES: Final[tuple[DrainRemedy, ...]] = (
 def propose_for_stuck_drain(goal: GoalSearch) -> Iterator[ProposedEdits]:
     """Yield a fix for each remedy that works, and --disable-eviction as the last resort."""
     blockers = goal.blockers
-    if blockers is None or not _is_stuck(blockers.stuck):
+    if blockers is None or not _is_stuck(blockers.stuck_run):
         return
-    stuck = blockers.stuck
+    stuck = blockers.stuck_run
     blocked_by_budgets = tuple(blockers.pod_by_budget.values())
     builder = _FixBuilder(goal, stuck, blocked_by_budgets, REMEDIES)
     # If only one fix is shown, the search can stop at a fix that no other could outrank.
@@ -87,7 +87,7 @@ def propose_for_stuck_drain(goal: GoalSearch) -> Iterator[ProposedEdits]:
     is_managed = plan.replacement is not None and plan.options.timeout_seconds
     if not blocked_by_budgets or is_managed:
         return
-    drained_nodes = plan.nodes if plan.replacement is None else (stuck.stopped_at,)
+    drained_nodes = plan.nodes if plan.replacement is None else (stuck.stuck_node_name,)
     has_other_node = not plan.cluster.nodes.keys() <= set(drained_nodes)
     # Bypass the budgets only if the pods have nowhere to go, or if there is no other advice.
     if not has_other_node or not advice_for_drain(goal, goal.working_fixes):
@@ -100,19 +100,23 @@ def advice_for_drain(goal: GoalSearch, fixes: Sequence[Fix]) -> Sequence[Fix]:
     if goal.drain is None or (blockers := goal.drain.blockers) is None:
         return fixes
     # If kubectl lacks an option, a budget shows only in the drain that has the option.
-    at_budget = blockers.with_options if blockers.has_budget_behind_options else blockers.stuck
+    at_budget = (
+        blockers.run_with_options if blockers.has_budget_behind_options else blockers.stuck_run
+    )
     # This also holds if there is no fix at all. An edit's `approver` names who must agree to it.
     has_only_risky_flags = all(
         fix.remedy_kind is RemedyKind.DRAIN_FLAG and any(edit.approver for edit in fix.edits)
         for fix in fixes
     )
-    last_resorts = last_resort_fixes(blockers.stuck, goal.drain.run) if has_only_risky_flags else ()
+    last_resorts = (
+        last_resort_fixes(blockers.stuck_run, goal.drain.run_report) if has_only_risky_flags else ()
+    )
     return with_advice_on_budget(at_budget, (*last_resorts, *fixes))
 
 
 def _is_stuck(simulated: SimulatedMaintenance) -> bool:
     """Whether a pod blocks the drain, in a simulation whose events do not repeat forever."""
-    return bool(simulated.stopped_at) and simulated.world.settled
+    return bool(simulated.stuck_node_name) and simulated.world.settled
 
 
 class _FixBuilder(Record):
@@ -148,10 +152,12 @@ class _FixBuilder(Record):
         goal = self.goal
         flawless = []
         for candidate in replace(self, remedies=PREFERRED_REMEDIES).candidates():
-            if goal.kind_of(candidate) >= RemedyKind.STEP_ASIDE:
+            if goal.remedy_kind_of(candidate) >= RemedyKind.STEP_ASIDE:
                 continue  # Lower kinds rank higher, so another remedy could outrank this fix.
-            fix = goal.tested(candidate)
-            is_harmless = fix.solves_problem and not (fix.veto or any(fix.losses()))
+            fix = goal.simulate_fix(candidate)
+            is_harmless = fix.solves_problem and not (
+                fix.reason_to_avoid or any(fix.count_losses())
+            )
             if is_harmless and goal.simulate(candidate).holds_in_all_orders:
                 flawless.append(candidate)
         return flawless
@@ -160,10 +166,10 @@ class _FixBuilder(Record):
         """Add edits until no pod blocks the drain, and yield the result; nothing if that fails."""
         simulated = self.stuck
         # What the budgets need only shows once kubectl has its flags, which takes one round.
-        lacks_flag = simulated.blocked[0].why in NEEDED_OPTION
+        lacks_flag = simulated.blocked_pods[0].block_reason in NEEDED_OPTION
         depth_of_budgets = 1 if lacks_flag else 0
         for depth in range(_MAX_DEPTH):
-            other_pods = list(simulated.blocked) if depth > 0 else []
+            other_pods = list(simulated.blocked_pods) if depth > 0 else []
             if depth == depth_of_budgets:
                 other_pods += self.blocking
             extended = self._extend_for_all(proposed, simulated, other_pods)
@@ -191,7 +197,9 @@ class _FixBuilder(Record):
         ):
             return None
         add_more = first_edit.for_more_pods(1)
-        step = add_more.linked_step(self.stuck.blocked[0].pod.pod, self.stuck.maintenance.cluster)
+        step = add_more.linked_step(
+            self.stuck.blocked_pods[0].pod.pod, self.stuck.maintenance.cluster
+        )
         edits = (add_more, *proposed.edits[1:])
         steps = (step, *proposed.steps[1:])
         plan = with_node_edits(proposed.plan, (add_more,))
@@ -221,7 +229,7 @@ class _FixBuilder(Record):
         Pods whose budgets only wait for room may profit from the same edit, so they get none yet.
         Return None if no remedy applies to the first pod.
         """
-        first = simulated.blocked[0]
+        first = simulated.blocked_pods[0]
         extended = self._extend(proposed, simulated, first)
         if extended is None:
             return None
@@ -253,7 +261,7 @@ class _FixBuilder(Record):
 
 
 REMEDY: Final = Remedy(
-    against_risk=dict.fromkeys(
+    propose_by_risk=dict.fromkeys(
         (RiskCode.REFUSED, RiskCode.STUCK, RiskCode.DEADLINE), propose_for_stuck_drain
     )
 )

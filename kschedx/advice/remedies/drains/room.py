@@ -50,7 +50,7 @@ def find_looser_rules(world: World, live: LivePod, workload: Rollable) -> Iterat
         return
     hints = Hints(allows=only_relaxes_rules)
     fixes = solve_pod(evidence.attempt, evidence.cluster, world.scheduler, hints, Review())
-    yield from (fix.edits for fix in fixes if not fix.veto)
+    yield from (fix.edits for fix in fixes if not fix.reason_to_avoid)
     is_kept_apart = any(
         isinstance(group.cause, PodAntiAffinityConflict) for group in evidence.remaining_groups
     )
@@ -93,7 +93,7 @@ def prepare_room_search(
         if is_upgrade and not all(map(simulated.is_new, wanted(simulated))):
             # A pod that is Pending already can use a node whose turn in the upgrade comes later.
             # So only the node whose drain got stuck has to stay cordoned.
-            stay_cordoned = (simulated.stopped_at,)
+            stay_cordoned = (simulated.stuck_node_name,)
         return RoomSearch(
             cluster,
             control_plane.scheduler,
@@ -126,13 +126,13 @@ def competitors_for_new_node(
     lowest_priority = min(event.pod.view.priority for event in bindings)
 
     one_pod_per_owner: dict[object, LivePod] = {}
-    for live in world.store.pods.unsettled():
+    for live in world.store.pods.unready_or_terminating():
         is_pending = live.active and not live.node
         if is_pending and not after.is_new(live) and live.view.priority >= lowest_priority:
             one_pod_per_owner[live.owner or live.key] = live
     for live in one_pod_per_owner.values():
         attempt = world.scheduler.attempt(live.view, world.initial.cluster, dry_runs=False)
-        if new_nodes.intersection(attempt.feasible):
+        if new_nodes.intersection(attempt.feasible_nodes):
             yield live
 
 

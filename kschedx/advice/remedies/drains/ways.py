@@ -178,13 +178,17 @@ class PodRemedies(Record):
 
     def add_needed_options(self) -> Iterator[DrainEdits]:
         """Add the kubectl drain options, such as --force, that the blocked pods require."""
-        all_blocked = self.simulated.all_blocked
-        needed = {b.why: NEEDED_OPTION[b.why] for b in all_blocked if b.why in NEEDED_OPTION}
-        if self.blocked.why not in needed:
+        all_blocked = self.simulated.all_blocked_pods
+        needed = {
+            b.block_reason: NEEDED_OPTION[b.block_reason]
+            for b in all_blocked
+            if b.block_reason in NEEDED_OPTION
+        }
+        if self.blocked.block_reason not in needed:
             return
-        options = self.plan.options.accepting(needed)
+        options = self.plan.options.with_flags_for(needed)
         has_real_data = self.simulated.operators.has_local_data  # not just a proxy's scratch space
-        with_empty_dir = (b.pod for b in all_blocked if b.why is BlockReason.LOCAL_DATA)
+        with_empty_dir = (b.pod for b in all_blocked if b.block_reason is BlockReason.LOCAL_DATA)
         losing_data = tuple(live.key for live in with_empty_dir if has_real_data(live))
         yield self._with_options(options, tuple(sorted(needed.values())), losing_data)
 
@@ -200,7 +204,7 @@ class PodRemedies(Record):
         drained = plan.nodes if plan.replacement is None else (self.node,)
         earlier = next((e for e in self.proposed.edits if isinstance(e, AddDrainOptions)), None)
         if earlier is not None:
-            added = tuple(dict.fromkeys((*earlier.added, *added)))
+            added = tuple(dict.fromkeys((*earlier.added_options, *added)))
             losing_data = (*earlier.pods_losing_data, *losing_data)
         edit = AddDrainOptions(drained, added, options.flags, losing_data)
         proposed = self.proposed.without_edits(AddDrainOptions)
@@ -213,17 +217,25 @@ class PodRemedies(Record):
         live = self.world.store.pods.get(blocked.pod.key) or blocked.pod
         if self.plan.replacement is not None and options.timeout_seconds:
             return  # the time limit is the managed service's own
-        if blocked.why is BlockReason.TERMINATING and live.stuck and not options.skip_wait_seconds:
+        if (
+            blocked.block_reason is BlockReason.TERMINATING
+            and live.cannot_start_or_stop
+            and not options.skip_wait_seconds
+        ):
             skipping = replace(options, skip_wait_seconds=_SKIP_WAIT_SECONDS)
             skip_flag = skipping.flags[-1]  # --skip-wait-for-delete-timeout
             yield self._with_options(skipping, (skip_flag,))
-        elif options.timeout_seconds and any(node.out_of_time for node in self.simulated.drained):
+        elif options.timeout_seconds and any(
+            node.out_of_time for node in self.simulated.node_drains
+        ):
             without_timeout = replace(options, timeout_seconds=0)
             yield self._with_options(without_timeout, ("--timeout=0s",))
 
     def respect_cordon(self) -> Iterator[DrainEdits]:
         """Narrow the tolerations of a pod whose replacement comes back to the cordoned node."""
-        if self.blocked.why is BlockReason.COMES_BACK and (workload := self._blocked_workload()):
+        if self.blocked.block_reason is BlockReason.COMES_BACK and (
+            workload := self._blocked_workload()
+        ):
             taint_keys = {NOT_READY}  # a network plugin's pods must start before any node is Ready
             for node in self.plan.snapshot.all(Node).values():
                 taint_keys.update(t.key for t in permanent_taints(node) if t.effect == NO_SCHEDULE)
@@ -252,7 +264,7 @@ class PodRemedies(Record):
         """Give a budget that cannot count its pods a plain minAvailable that lets one pod go."""
         budgets = self.blocked.budgets
         if budgets and uncountable_pods(self.world, budgets[0]):
-            ready = sum(live.ready for live in self.world.initial.covered_pods(budgets[0]))
+            ready = sum(live.ready for live in self.world.initial.pods_of_budget(budgets[0]))
             yield from self._with_budget_edit(CountBudgetInPods(budgets[0], max(ready - 1, 0)))
 
     def restart(self) -> Iterator[DrainEdits]:
@@ -266,17 +278,19 @@ class PodRemedies(Record):
         can_restart = workload.replica_limits is not None and not is_custom_workload(workload.kind)
         is_edited = any(Owner.of(other) == Owner.of(workload) for other in self.plan.applied_first)
         if can_restart and not is_edited and self.plan.replacement is None:
-            edit = RestartElsewhere(workload.kind, key_of(workload), nodes=self.plan.nodes)
+            edit = RestartElsewhere(
+                workload.kind, key_of(workload), nodes_to_cordon=self.plan.nodes
+            )
             yield self._with_workload_edit(edit, with_restart_annotation(workload))
 
     def evict_unhealthy(self) -> Iterator[DrainEdits]:
-        if self.blocked.why is BlockReason.BUDGET and not self.blocked.pod.ready:
+        if self.blocked.block_reason is BlockReason.BUDGET and not self.blocked.pod.ready:
             yield from self._with_budget_edit(EvictUnhealthyPods(self.blocked.budgets[0]))
 
     def honor_taints(self) -> Iterator[DrainEdits]:
         """Set nodeTaintsPolicy to Honor, so that topology spread ignores the cordoned node."""
         workload = self._blocked_workload()
-        if workload is not None and self.blocked.why is BlockReason.BUDGET:
+        if workload is not None and self.blocked.block_reason is BlockReason.BUDGET:
             for edit in HonorTaints.for_each_topology_key(workload.template.spec):
                 yield self._with_workload_edit(edit, edit.apply_to_workload(workload))
 
@@ -284,7 +298,7 @@ class PodRemedies(Record):
         """Relax the rule that keeps a Pending replica of the blocked pod off all other nodes."""
         workload = self._blocked_workload()
         pending = (*self.simulated.awaited_pods, *self.simulated.left_pending)
-        if workload is None or self.blocked.why is not BlockReason.BUDGET:
+        if workload is None or self.blocked.block_reason is not BlockReason.BUDGET:
             return
         owner = Owner.of(workload)
         replicas = [live for live in pending if self.world.store.workload_of(live) == owner]
@@ -311,7 +325,7 @@ class PodRemedies(Record):
         80%, the budget is changed too.
         """
         workload = self._blocked_workload()
-        if self.blocked.why is not BlockReason.BUDGET or workload is None:
+        if self.blocked.block_reason is not BlockReason.BUDGET or workload is None:
             return
         if self.simulated.operators.writer_of(self.blocked.budgets[0]):
             return  # the operator would adjust its budget
@@ -328,7 +342,7 @@ class PodRemedies(Record):
             before = workload.replicas
             cordoned = () if self.plan.replacement else self.plan.nodes
             edit = AddReplicaForDrain(
-                workload.kind, key_of(workload), before, before + 1, nodes=cordoned
+                workload.kind, key_of(workload), before, before + 1, nodes_to_cordon=cordoned
             )
             scaled = self._with_workload_edit(edit, with_replicas(workload, before + 1))
             if is_enough:
@@ -340,12 +354,12 @@ class PodRemedies(Record):
         """Change the upgrade's order so that the blocked node is drained last."""
         plan = self.plan
         tried_orders = [edit.nodes for edit in self.proposed.edits if isinstance(edit, OrderNodes)]
-        can_reorder = plan.replacement is not None and not plan.replacement.any_order
+        can_reorder = plan.replacement is not None and not plan.replacement.has_random_order
         if not can_reorder or self.node == plan.nodes[-1]:
             return  # no upgrade, one whose service picks the order, or the node is last already
-        if self.blocked.why is not BlockReason.BUDGET:
+        if self.blocked.block_reason is not BlockReason.BUDGET:
             return
-        if self.simulated.never_allows(self.blocked.budgets[0], self.blocked.pod):
+        if self.simulated.budget_always_blocks(self.blocked.budgets[0], self.blocked.pod):
             return  # no order would help
         order = (*(name for name in plan.nodes if name != self.node), self.node)
         if order in tried_orders:
@@ -364,7 +378,7 @@ class PodRemedies(Record):
         forgotten.
         """
         has_added = any(isinstance(edit, AddNode) for edit in self.proposed.edits)
-        if self.blocked.why is BlockReason.BUDGET and not has_added:
+        if self.blocked.block_reason is BlockReason.BUDGET and not has_added:
             yield from self._with_room(PodRemedies._find_nodes)
 
     def _find_nodes(self) -> list[Edits]:
@@ -375,19 +389,19 @@ class PodRemedies(Record):
             return [*run.awaited_pods, *run.left_pending, *competitors_for_new_node(stuck, run)]
 
         if stuck.awaited_pods:
-            for_all = room_for(all_pending).find()
-            for_awaited = room_for(lambda run: run.awaited_pods).find()
+            for_all = room_for(all_pending).find_edits()
+            for_awaited = room_for(lambda run: run.awaited_pods).find_edits()
             # A search that fails returns no edits, and `_with_room` skips such a result.
             if for_all and any(isinstance(edit, AddNode) for edit in for_awaited):
                 return [for_all]  # the awaited pods need more than an uncordon
             if for_all or for_awaited:
                 return [for_all, for_awaited]
-        return [room_for(lambda run: run.left_pending).find()]
+        return [room_for(lambda run: run.left_pending).find_edits()]
 
     def move_pods(self) -> Iterator[DrainEdits]:
         """Move a few replicas between the other nodes, so that the evicted pods find room."""
         has_moved = any(isinstance(edit, MovePod) for edit in self.proposed.edits)
-        if self.blocked.why is BlockReason.BUDGET and not has_moved:
+        if self.blocked.block_reason is BlockReason.BUDGET and not has_moved:
             yield from self._with_room(PodRemedies._find_moves)
 
     def _find_moves(self) -> list[Edits]:
@@ -421,7 +435,7 @@ class PodRemedies(Record):
 
     def delete_extra_budget(self) -> Iterator[DrainEdits]:
         """Delete the most permissive of several budgets that cover the blocked pod."""
-        if self.blocked.why is not BlockReason.SEVERAL_BUDGETS:
+        if self.blocked.block_reason is not BlockReason.SEVERAL_BUDGETS:
             return
         budgets = self.world.snapshot.all(PodDisruptionBudget)
         by_allowed = sorted(
@@ -433,7 +447,7 @@ class PodRemedies(Record):
         yield from self._with_budget_edit(DeleteBudget(to_delete, tuple(to_keep)))
 
     def allow_one_eviction(self) -> Iterator[DrainEdits]:
-        if self.blocked.why is BlockReason.BUDGET:
+        if self.blocked.block_reason is BlockReason.BUDGET:
             yield from self._with_budget_edit(AllowOneEviction(self.blocked.budgets[0]))
 
     def add_instance(self) -> Iterator[DrainEdits]:
@@ -443,15 +457,15 @@ class PodRemedies(Record):
         pod = self.blocked.pod.pod
         for key, managed in self._operator_budgets():
             switchover = managed.rules.switchover
-            if switchover is None or not simulated.operators.governs(key):
+            if switchover is None or not simulated.operators.controls_budget(key):
                 continue
-            if not simulated.never_allows(key, self.blocked.pod):
+            if not simulated.budget_always_blocks(key, self.blocked.pod):
                 continue
             # Cordon the nodes first, so that the new instance is not evicted as well.
             cordoned = () if plan.replacement else plan.nodes
             nodes = [plan.snapshot.all(Node)[n].with_cordon(unschedulable=True) for n in cordoned]
-            role_labels = [label for label in switchover.labels if label in pod.labels]
-            roles = dict.fromkeys(role_labels, switchover.replica)
+            role_labels = [label for label in switchover.role_label_keys if label in pod.labels]
+            roles = dict.fromkeys(role_labels, switchover.replica_label_value)
             new_objects = new_database_replica(pod, roles, simulated)
             snapshot = plan.snapshot.with_objects([*nodes, *new_objects])
             edit = AddInstance(*_resource_and_group(managed), managed.instances_field, 2, cordoned)
@@ -462,7 +476,7 @@ class PodRemedies(Record):
         plan = self.plan
         blocked = self.blocked
         drains_several = plan.replacement is None and len(plan.nodes) > 1
-        lacks_room = blocked.why is BlockReason.BUDGET and not stays_despite_room(
+        lacks_room = blocked.block_reason is BlockReason.BUDGET and not stays_despite_room(
             self.simulated, blocked
         )
         option_edits = [edit for edit in self.proposed.edits if isinstance(edit, AddDrainOptions)]
@@ -484,16 +498,22 @@ class PodRemedies(Record):
             rules = managed.rules
             budget = plan.snapshot.get(PodDisruptionBudget, key)
             # `rules.max_unavailable` is the path of the field for how many pods may be down, or "".
-            if rules.max_unavailable and budget and simulated.never_allows(key, self.blocked.pod):
-                pod_count = len(self.world.initial.covered_keys(key))
+            if (
+                rules.max_unavailable
+                and budget
+                and simulated.budget_always_blocks(key, self.blocked.pod)
+            ):
+                pod_count = len(self.world.initial.pod_keys_of_budget(key))
                 spec = replace(budget.spec, min_available=pod_count - 1, max_unavailable=None)
                 snapshot = plan.snapshot.with_objects([replace(budget, spec=spec)])
                 edit = SetOperatorField(*_resource_and_group(managed), rules.max_unavailable, 1)
                 yield from self._with_new_edit(edit, replace(plan, snapshot=snapshot))
             # Without its budgets, a drain that only waits for room would take more pods down.
             # So remove them only if it is the operator itself that holds back the eviction.
-            if simulated.operators.governs(key) and rules.switches:
-                ((path, value),) = rules.switches[0].fields.items()  # a field that turns them off
+            if simulated.operators.controls_budget(key) and rules.off_switches:
+                ((path, value),) = rules.off_switches[
+                    0
+                ].fields.items()  # a field that turns them off
                 keys = map(key_of, simulated.operators.budgets_of(managed))
                 edit = SetOperatorField(*_resource_and_group(managed), path, value)
                 yield from self._with_new_edit(edit, without_budgets(plan, keys))
@@ -540,7 +560,7 @@ class PodRemedies(Record):
         return self.proposed.with_edit(edit, plan, step)
 
     def _step_for(self, edit: Edit, plan: Maintenance) -> Step:
-        return edit.linked_step(self.stuck.blocked[0].pod.pod, plan.cluster)
+        return edit.linked_step(self.stuck.blocked_pods[0].pod.pod, plan.cluster)
 
     def _blocked_workload(self) -> Rollable | None:
         """Return the blocked pod's workload as edited so far; None if no remedy can edit it.

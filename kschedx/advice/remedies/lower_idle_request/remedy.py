@@ -17,7 +17,7 @@ from kschedx.model.api.metrics import PodMetrics
 def _revise(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the cuts that metrics support, and withdraw the guessed cuts that they replace."""
     evidence = search.problem.evidence
-    if evidence is None or search.outcomes is None or search.problem.ends_by_waiting:
+    if evidence is None or search.outcome_simulator is None or search.problem.ends_by_waiting:
         return
     if not (evidence.shortage and evidence.snapshot.all(PodMetrics) and can_search_edits(search)):
         return
@@ -30,7 +30,7 @@ def _revise(search: RemedySearch) -> Iterator[Proposal]:
     certain_codes = {
         fix.codes for fix in search.fixes if fix.solves_problem and not fix.edits[0].proviso
     }
-    cuts = UnusedRoom(search, evidence, evidence.shortage, search.outcomes)
+    cuts = UnusedRoom(search, evidence, evidence.shortage, search.outcome_simulator)
     for cut in cuts.candidates():
         if cut.codes in certain_codes:
             continue

@@ -105,11 +105,13 @@ class UnusedRoom(Record):
             request.requested,
             request.least,
             request.container,
-            followers=init_containers_following(pod, request.container, cluster.snapshot),
+            copying_init_containers=init_containers_following(
+                pod, request.container, cluster.snapshot
+            ),
             keeps_limit=bool(operator_of_pod(pod, cluster.snapshot)),
-            is_unused=True,
+            is_backed_by_usage=True,
         )
-        return _Oversized(pod, cut, request.use, request.needs_peak)
+        return _Oversized(pod, cut, request.measured_usage, request.needs_peak)
 
     def _idle_requests_nearby(self) -> list[_Oversized]:
         """Return the oversized requests of running pods of which each alone could make room.
@@ -117,9 +119,11 @@ class UnusedRoom(Record):
         The most oversized comes first. Only workloads that can be rolled out are considered.
         """
         requests = []
-        for idle in idle_requests(self.shortage.resource, self.shortage.near_nodes, self.evidence):
+        for idle in idle_requests(
+            self.shortage.resource, self.shortage.nodes_lacking_only_scarcest, self.evidence
+        ):
             # A pod that only a simulation has made has no metrics, and no command can name it.
-            if not idle.suffices or self.search.cluster.find(idle.pod.key) is None:
+            if not idle.suffices or self.search.cluster.find_pod(idle.pod.key) is None:
                 continue
             if not rollable_owner(idle.pod, self.evidence.snapshot):
                 continue
@@ -219,7 +223,7 @@ class UnusedRoom(Record):
         """Simulate the edits, and return how far the workload of `pod` gets; None if unknown."""
         if pod is self.search.pod:
             return self.search.outcome(edits, WantedOutcome.WITHOUT_VICTIMS)
-        return self.outcomes.of(edits, pod, WantedOutcome.WITHOUT_VICTIMS)
+        return self.outcomes.outcome_of(edits, pod, WantedOutcome.WITHOUT_VICTIMS)
 
     def _is_refused(self, edits: Edits) -> bool:
         """Return whether the cut is forbidden, or the API server would refuse the new pods."""
@@ -248,9 +252,11 @@ class UnusedRoom(Record):
         check = self._peak_use_check(request)
         first, *rest = steps_for_edits(edits, pod, self.search.cluster)
         # The user should look at the real use before running any command.
-        first = replace(first, confirm=check.command, look_for=check.look_for, is_check_first=True)
+        first = replace(
+            first, confirm_command=check.command, look_for=check.look_for, is_check_first=True
+        )
         fix = Fix(edits, Delivery((first, *rest)), notes=tuple(self._evidence_rows(request)))
-        fix = self.search.tested(fix)
+        fix = self.search.simulate_fix(fix)
         if self._is_own(request):
             return fix
 
@@ -262,7 +268,7 @@ class UnusedRoom(Record):
         dip = rollout and Dip.of(rollout, Naming(self.search.cluster, pod.namespace))
         if rollout and dip and fix.outcome:
             own = (effect for effect in rollout.effects if effect.workload == rollout.workload)
-            effects = *fix.outcome.effects, *(replace(each, is_subject=False) for each in own)
+            effects = *fix.outcome.effects, *(replace(each, is_change_target=False) for each in own)
             fix = fix.with_trial(outcome=replace(fix.outcome, effects=effects))
             return fix.with_price(dips=(dip,))
         name = self.evidence.workload_of(request.pod)
@@ -284,7 +290,9 @@ class UnusedRoom(Record):
         """Return the advice to measure a workload's peak use, as one sample is not proof enough."""
         resource = request.cut.resource
         check = self._peak_use_check(request)
-        amount = self.evidence.unit(resource).amount(request.cut.before, needed=True)
+        amount = self.evidence.display_unit(resource).format_with_noun(
+            request.cut.before, needed=True
+        )
         consequence = "killed" if resource == MEMORY else "throttled"
         step = reading_step(
             f"Find out whether {self.evidence.workload_of(request.pod)} needs its {amount}",
@@ -304,11 +312,11 @@ class UnusedRoom(Record):
     def _describe_sample(self, request: _Oversized) -> str:
         """Return a clause on the measured use, and on how little that measurement proves."""
         use = request.use
-        used = self.evidence.unit(request.cut.resource).part(use.highest)
-        used = f"up to {used} per pod" if use.running > 1 else used
+        used = self.evidence.display_unit(request.cut.resource).format_request_part(use.highest)
+        used = f"up to {used} per pod" if use.running_pod_count > 1 else used
         text = f"it uses {used}, but that is one short sample"
-        if use.measured_pods < use.running:
-            text += f" of {use.measured_pods} of its {use.running} pods"
+        if use.measured_pods < use.running_pod_count:
+            text += f" of {use.measured_pods} of its {use.running_pod_count} pods"
         return text
 
     def _evidence_rows(self, request: _Oversized) -> Iterator[Row]:
@@ -317,11 +325,11 @@ class UnusedRoom(Record):
         resource = request.cut.resource
         use = request.use
         if use.bounding_vpa:
-            upper_bound = self.evidence.unit(resource).part(use.recommended)
+            upper_bound = self.evidence.display_unit(resource).format_request_part(use.recommended)
             text = f"VerticalPodAutoscaler {use.bounding_vpa} recommends at most {upper_bound}"
             yield Row(Label.NOTE, text)
         # An HPA measures use as a share of the request, so a lower request can make it scale up.
-        if not self.evidence.snapshot.read(HorizontalPodAutoscaler, request.pod.namespace):
+        if not self.evidence.snapshot.was_read(HorizontalPodAutoscaler, request.pod.namespace):
             text = f"HorizontalPodAutoscalers were not read, and one on {resource} may add replicas"
             yield Row(Label.UNSURE, text)
 
@@ -336,7 +344,7 @@ def _least_disruptive(fixes: Iterable[Fix]) -> Fix | None:
         if not fix.trial.price.dips:
             return fix
         with_dips.append(fix)
-    return min(with_dips, key=lambda fix: fix.losses().down, default=None)
+    return min(with_dips, key=lambda fix: fix.count_losses().down_workload_count, default=None)
 
 
 def _without_surge(edit: LowerOtherRequest, workload: Workload) -> LowerOtherRequest:

@@ -116,7 +116,7 @@ def _has_missing_controller(view: PodView, movable: MovablePods) -> bool:
     snapshot = movable.cluster.snapshot
     key = f"{view.namespace}/{controller.name}"
     # A dump without any object of the kind has left that kind out, even with --complete.
-    was_read = snapshot.read(kind, view.namespace) and bool(snapshot.all(kind))
+    was_read = snapshot.was_read(kind, view.namespace) and bool(snapshot.all(kind))
     return was_read and snapshot.get(kind, key) is None
 
 

@@ -91,9 +91,9 @@ class MoveSolver(Record):
             first_outcome = first_outcome or plan.outcome
             if not plan.moves:
                 continue
-            fix = Fix((*new_nodes, *plan.moves), trial=Trial(nodes=plan.nodes[:1]))
+            fix = Fix((*new_nodes, *plan.moves), trial=Trial(best_nodes=plan.nodes[:1]))
             if outcomes:
-                fix = outcomes.tested(fix, pods[0].pod)
+                fix = outcomes.simulate_fix(fix, pods[0].pod)
             stop = fix.outcome.stop if fix.outcome else None
             if new_nodes and stop and stop.pod == pods[0].key:
                 break  # In the simulation, other pods take the room despite the new nodes.
@@ -102,10 +102,10 @@ class MoveSolver(Record):
 
     def _nodes_blocked_by_pods(self) -> Iterator[str]:
         """Yield the names of the nodes that reject the pod only because of other pods."""
-        if self.attempt.prefilter is not None:
+        if self.attempt.prefilter_rejection is not None:
             return  # The scheduler has rejected the pod before it looked at any node.
-        for group in self.attempt.grouped.alike:
-            causes = group.example.causes
+        for group in self.attempt.grouped_traces.alike:
+            causes = group.first_trace.causes
             # UNSCHEDULABLE means that evictions might help. Other pods may hold the devices too.
             eviction_may_help = (
                 cause.outcome is FilterResult.UNSCHEDULABLE
@@ -113,7 +113,7 @@ class MoveSolver(Record):
                 for cause in causes
             )
             if causes and all(eviction_may_help):
-                yield from group.causes.keys()
+                yield from group.causes_by_node.keys()
 
     def _searches_to_run(
         self, pods: list[PodView], pinned_node: str

@@ -32,16 +32,16 @@ if TYPE_CHECKING:
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield at most one fix, with the moves that give the waiting pod and its siblings nodes."""
     evidence = search.problem.evidence
-    if evidence is None or search.outcomes is None or search.is_tested_with_change:
+    if evidence is None or search.outcome_simulator is None or search.is_tested_with_change:
         return
     if is_fix_needless(search) or not can_search_edits(search):
         return
     # The pod needs no move if it gets a node by itself, or once it is recreated from the newer
     # revision of its StatefulSet.
     has_simpler_way = wait_step(evidence) is not None or evidence.what_if.outdated
-    if has_simpler_way and not search.problem.is_foreseen:
+    if has_simpler_way and not search.problem.is_predicted:
         return
-    allowed_fixes = [fix for fix in search.fixes if not fix.veto]
+    allowed_fixes = [fix for fix in search.fixes if not fix.reason_to_avoid]
     card_fixes = list(filter(search.review.would_show, allowed_fixes))
     if not (search.wants_details or would_be_shown(RemedyKind.MOVE_POD, card_fixes)):
         return
@@ -51,7 +51,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     cluster = search.cluster_with_all_pods
     siblings = waiting_siblings(evidence.pod, cluster)
     solver = MoveSolver(evidence.attempt, siblings, cluster, search.scheduler, _is_real)
-    yield from solver.find_fixes(search.fixes, search.outcomes, search.review)
+    yield from solver.find_fixes(search.fixes, search.outcome_simulator, search.review)
 
 
 def _is_real(pod: PodView) -> bool:
@@ -69,7 +69,7 @@ def propose_moves_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
     )
 
     if would_be_shown(RemedyKind.MOVE_POD, goal.working_fixes) and (room := room_search_for(goal)):
-        yield ProposedEdits(room.find_moves(at_any_price=False), is_exact=True)
+        yield ProposedEdits(room.find_moves(at_any_price=False), has_final_amounts=True)
 
 
 def has_chain_of_moves(candidate: Fix, _: Problem) -> bool:
@@ -80,5 +80,6 @@ def has_chain_of_moves(candidate: Fix, _: Problem) -> bool:
 
 
 REMEDY: Final = Remedy(
-    propose=_propose, against_risk=dict.fromkeys(RISKS_OF_MISSING_PODS, propose_moves_before_change)
+    propose=_propose,
+    propose_by_risk=dict.fromkeys(RISKS_OF_MISSING_PODS, propose_moves_before_change),
 )

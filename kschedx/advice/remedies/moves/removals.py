@@ -92,7 +92,7 @@ class Removals(Record, dict=True):
         conflicts = self._conflicts
         if conflicts is None or size < len(conflicts):
             return
-        lacks = shortfall(self.rules.pod, self.node.without(conflicts))
+        lacks = shortfall(self.rules.pod, self.node.without_pods(conflicts))
         others = [pod for pod in self.removable if pod not in conflicts]
         # The resource that lacks most, as a share of the node's capacity; "" if none lacks.
         scarcest = max(

@@ -101,7 +101,7 @@ class MoveSearch:
         self._room = SpareRoom(cluster)
         self._may_move = may_move
         self._max_moves = max_moves
-        self._suspects = [tuple(filter(None, map(cluster.find, keys))) for keys in suspects]
+        self._suspects = [tuple(filter(None, map(cluster.find_pod, keys))) for keys in suspects]
 
         keys = {pod.key for pod in pods}
         lowest_priority = min(pod.priority for pod in pods)
@@ -153,7 +153,7 @@ class MoveSearch:
 
         The nodes of all these pods are cordoned first. Return () if a replacement gets no node.
         """
-        pods = list(filter(None, map(self._start.cluster.find, keys)))
+        pods = list(filter(None, map(self._start.cluster.find_pod, keys)))
         nodes = tuple(dict.fromkeys(pod.pod.spec.node_name for pod in pods))
         cordoned_state = self._with_cordons(self._start, nodes)
         # With a limit of 0, no other pod is moved to make room for a replacement.
@@ -187,8 +187,8 @@ class MoveSearch:
         cluster = self._start.cluster
         for pod in self.waiting:
             tolerates_cordon = is_tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations)
-            closed_nodes = () if tolerates_cordon else cluster.cordoned
-            yield from sorted(self._room.open_nodes(pod).difference(closed_nodes))
+            closed_nodes = () if tolerates_cordon else cluster.cordoned_nodes
+            yield from sorted(self._room.allowed_nodes(pod).difference(closed_nodes))
         for pods in self._suspects:
             for pod in pods:
                 if pod.pod.spec.node_name in cluster.nodes:
@@ -197,7 +197,7 @@ class MoveSearch:
     def _build_plan(self, end_state: _State) -> MovePlan:
         """Return the plan that leads to a state, with what the commands of each move must know."""
         moves: list[MovePod] = []
-        already_cordoned = self._start.cluster.cordoned
+        already_cordoned = self._start.cluster.cordoned_nodes
         all_cordons = dict.fromkeys(
             name for move in end_state.moves for name in (*move.also_cordons, move.node)
         )
@@ -308,7 +308,7 @@ class MoveSearch:
             for pods in self._suspects:
                 if 0 < len(pods) <= moves_left and all(map(self._can_be_moved, pods)):
                     yield pods[0].pod.spec.node_name, pods
-        names = self._room.open_nodes(pod).difference(state.cordoned)
+        names = self._room.allowed_nodes(pod).difference(state.cordoned)
         nodes = [node for name, node in cluster.nodes.items() if name in names]
         for size in range(1, moves_left + 1):
             charge_work(Units.NODE_OR_POD_PASSED * len(nodes))
@@ -346,7 +346,7 @@ class MoveSearch:
 
         If `max_price` is None, every pod counts as movable.
         """
-        open_to_any = frozenset[str]().union(*set(map(self._room.open_nodes, state.waiting)))
+        open_to_any = frozenset[str]().union(*set(map(self._room.allowed_nodes, state.waiting)))
         charge_work(Units.NODE_OR_POD_PASSED * len(open_to_any))
         rooms = (self._room_on(state.cluster.nodes[name], max_price) for name in open_to_any)
         return max_pods_placed(rooms, moves_left) >= len(state.waiting)
@@ -356,7 +356,7 @@ class MoveSearch:
         key = node.name, node.pods, max_price
         if key not in self._rooms:
             removable = [pod for pod in node.pods if max_price is None or self._can_be_moved(pod)]
-            pods = [pod for pod in self.waiting if node.name in self._room.open_nodes(pod)]
+            pods = [pod for pod in self.waiting if node.name in self._room.allowed_nodes(pod)]
             self._rooms[key] = room_after_removals(pods, node, removable, self._max_moves)
         return self._rooms[key]
 
@@ -394,7 +394,7 @@ class MoveSearch:
         return sets
 
     def _reads_beyond_node(self, cluster: ClusterView, pod: PodView) -> bool:
-        return self._scheduler.reads_beyond_node(pod, cluster)
+        return self._scheduler.depends_on_other_nodes(pod, cluster)
 
     def _filter_rules(self, cluster: ClusterView, pod: PodView) -> Rules | None:
         return self._scheduler.rules_if_tried(pod, cluster)
@@ -424,7 +424,7 @@ class MoveSearch:
 
         A node that was cordoned before the plan stays cordoned.
         """
-        toggled = (set(names) ^ set(state.cordoned)).difference(self._start.cluster.cordoned)
+        toggled = (set(names) ^ set(state.cordoned)).difference(self._start.cluster.cordoned_nodes)
         nodes = []
         for name in toggled:
             view = state.cluster.nodes[name]
@@ -458,7 +458,7 @@ class MoveSearch:
     def _best_nodes(self, pod: PodView, cluster: ClusterView) -> tuple[str, ...]:
         """Return the nodes with the highest score for the pod; empty if it fits none."""
         attempt = quick_attempt(pod, cluster, self._scheduler)
-        return attempt.winners if attempt.outcome is FilterResult.FITS else ()
+        return attempt.best_nodes if attempt.outcome is FilterResult.FITS else ()
 
     def _with_waiting_placed(self, state: _State, node: str) -> _State:
         """Return the state after Pending pods have taken the freed node, the competitors first."""

@@ -25,25 +25,25 @@ class SpareRoom:
         self._open_nodes_by_pod: dict[str, frozenset[str]] = {}
         self._open_nodes_by_access: dict[int, frozenset[str]] = {}
 
-    def open_nodes(self, pod: PodView) -> frozenset[str]:
+    def allowed_nodes(self, pod: PodView) -> frozenset[str]:
         """Return the names of the nodes that the pod selects and tolerates, even full ones."""
         if pod.key not in self._open_nodes_by_pod:
             target_pools = TargetPools(pod.pod, self._cluster)
-            # Pods with equal selectors and tolerations share one `access` object. The cluster
+            # Pods with equal selectors and tolerations share one `node_access` object. The cluster
             # caches that object, so its id is not reused.
-            access_id = id(target_pools.access)
+            access_id = id(target_pools.node_access)
             if access_id not in self._open_nodes_by_access:
                 # The sets are keys of caches. If equal sets are one object, a look-up does not
                 # have to compare their names.
                 known_sets = self._open_nodes_by_access.values()
-                equal_sets = (names for names in known_sets if names == target_pools.open_nodes)
-                self._open_nodes_by_access[access_id] = next(equal_sets, target_pools.open_nodes)
+                equal_sets = (names for names in known_sets if names == target_pools.allowed_nodes)
+                self._open_nodes_by_access[access_id] = next(equal_sets, target_pools.allowed_nodes)
             self._open_nodes_by_pod[pod.key] = self._open_nodes_by_access[access_id]
         return self._open_nodes_by_pod[pod.key]
 
     def has_room_elsewhere(self, pod: PodView, source: str, cluster: ClusterView) -> bool:
         """Return whether the pod has room on a node that it may use, other than node `source`."""
-        needs = self.open_nodes(pod), frozenset(pod.requests.items())
+        needs = self.allowed_nodes(pod), frozenset(pod.requests.items())
         return any(name != source for name in cluster.cached_for_pods(_find_nodes_with_room, needs))
 
     def may_suffice(
@@ -75,13 +75,13 @@ class SpareRoom:
     ) -> Iterator[NodeView]:
         """Yield these nodes, and the uncordoned nodes that a chain of moves from them can reach."""
         queue = list(dict.fromkeys(nodes))
-        seen_names = {*queue, *self._cluster.cordoned}
+        seen_names = {*queue, *self._cluster.cordoned_nodes}
         seen_sets: set[frozenset[str]] = set()
         for name in queue:  # A breadth-first search: the loop appends to the list.
             node = self._cluster.nodes[name]
             yield node
             for pod in node.pods:
-                destinations = self.open_nodes(pod)
+                destinations = self.allowed_nodes(pod)
                 if destinations not in seen_sets and may_move(pod):
                     seen_sets.add(destinations)
                     queue += sorted(destinations - seen_names)

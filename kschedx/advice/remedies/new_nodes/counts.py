@@ -75,7 +75,7 @@ def find_competitors(
 
     grown_cluster = replace(node, count=1).apply_to_cluster(cluster)
     largest_groups = sorted(groups.values(), key=len, reverse=True)[:_MAX_CHECKED_KINDS]
-    new_node = grown_cluster.nodes[node.name]
+    new_node = grown_cluster.nodes[node.first_node_name]
     competitors = []
     for group in largest_groups:
         # The scheduler treats the pods of a group identically, so one of them stands for all.
@@ -88,7 +88,7 @@ def takes_node(
     pod: PodView, node: NodeView, cluster: ClusterView, before: ClusterView, scheduler: Scheduler
 ) -> bool:
     """Return whether a waiting pod fits `node` in `cluster`, and fitted no node in `before`."""
-    if not may_take_node(pod, node) or scheduler.hold_verdict(pod, cluster) is not None:
+    if not may_take_node(pod, node) or scheduler.pre_enqueue_rejection(pod, cluster) is not None:
         return False
     rules = scheduler.rules_if_tried(pod, cluster)  # None if no node is even tried for the pod
     return rules is not None and rules.fits(node) and not fits_now(pod, before, scheduler)
@@ -96,7 +96,7 @@ def takes_node(
 
 def fits_now(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> bool:
     """Return whether the pod fits any node of the cluster."""
-    names = TargetPools(pod.pod, cluster).open_nodes
+    names = TargetPools(pod.pod, cluster).allowed_nodes
     # Most waiting pods ask for more than any node has free, which needs no run of the filters.
     most_free = cluster.cached_for_pods(_largest_free_amounts, names)
     if any(need > most_free.get(resource, 0) for resource, need in pod.requests.items()):
@@ -195,7 +195,7 @@ class _Placer:
         # The existing nodes matter only if a pod fits one, or has a rule that spans nodes, such as
         # a topology spread. Otherwise the replays leave them out, which is faster.
         uses_old_nodes = any(
-            scheduler.reads_beyond_node(pod, cluster) or fits_now(pod, cluster, scheduler)
+            scheduler.depends_on_other_nodes(pod, cluster) or fits_now(pod, cluster, scheduler)
             for pod in distinct_pods
         )
         self._start = cluster if uses_old_nodes else cluster.with_only_nodes([])
@@ -205,7 +205,7 @@ class _Placer:
             skipped_zones = {node.zone_in(cluster), *dead_zones(cluster.snapshot.all(Node))}
             pool = pools_of(cluster).by_node[node.copied_node]
             other_zones = (zone for zone in pool.zones if zone not in skipped_zones)
-            self.models = [replace(node, in_zone=True), *map(node.for_zone, other_zones)]
+            self.models = [replace(node, is_zone_required=True), *map(node.for_zone, other_zones)]
 
     def is_too_slow(self, new_nodes: int) -> bool:
         """Return whether scheduling all pods once, with this many new nodes, is too much work."""
@@ -219,8 +219,8 @@ class _Placer:
         """
         cluster = self._start
         for model, count in counts.items():
-            names = replace(model, count=count).names
-            cluster = cluster.with_objects(model.objects(names, self._cluster))
+            names = replace(model, count=count).node_names
+            cluster = cluster.with_objects(model.new_node_objects(names, self._cluster))
         waiting = self._pods
         placed: set[str] = set()
         while waiting:
@@ -245,8 +245,8 @@ class _Placer:
         """
         cluster = self._start
         waiting = [pod for pod in self._pods if pod.key in keys]
-        for count, name in enumerate(node.names, start=1):
-            cluster = cluster.with_objects(node.objects([name], self._cluster))
+        for count, name in enumerate(node.node_names, start=1):
+            cluster = cluster.with_objects(node.new_node_objects([name], self._cluster))
             still_waiting = []
             for pod in waiting:
                 has_room = cluster.nodes[name].has_room_for(pod)
@@ -269,7 +269,9 @@ class _Placer:
         """
         for model in self.models:
             one_more = replace(model, count=counts.get(model, 0) + 1)
-            grown_cluster = cluster.with_objects(model.objects(one_more.names[-1:], self._cluster))
+            grown_cluster = cluster.with_objects(
+                model.new_node_objects(one_more.node_names[-1:], self._cluster)
+            )
             if (with_pod := bind_to_best(pod, grown_cluster, self._scheduler)) is not None:
                 counts[model] = one_more.count
                 return with_pod

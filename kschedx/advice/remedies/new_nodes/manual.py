@@ -82,13 +82,13 @@ def larger_machine_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """
     shortage = evidence.shortage
     # `shortage.others` are nodes that the pod may use, but that reject it for another reason.
-    if shortage is None or shortage.others or not is_one_computer(evidence.cluster):
+    if shortage is None or shortage.other_rejection_groups or not is_one_computer(evidence.cluster):
         return
     if {CPU, MEMORY}.issuperset(shortage.resources):
         yield ManualStep(
             f"Give the machine or VM that runs the cluster more {join_names(shortage.resources)}",
             (Row(Label.HARM, "usually restarts the cluster"),),
-            result="the node has more room for the pod",
+            expected_result="the node has more room for the pod",
             remedy=RemedyKind.ADD_MACHINES,
         ).with_check(
             Check(
@@ -106,8 +106,8 @@ def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualS
     scale_up = evidence.scale_up
     make_step = partial(
         ManualStep,
-        result=_RESULT_NODE_IS_ADDED,
-        confirm=describe_command(evidence.pod),
+        expected_result=_RESULT_NODE_IS_ADDED,
+        confirm_command=describe_command(evidence.pod),
         look_for="a new event of the autoscaler that announces a node",
     )
     if scale_up is None or is_outside_node_pools(evidence):
@@ -130,10 +130,10 @@ def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualS
         if not has_tested_fix and scale_up.unsuitable_pool and proposer.allows(any_new_node):
             step = make_step(advice_for_unsuitable_pool(scale_up), remedy=RemedyKind.NEW_POOL)
             yield with_node_pool_diff(step, scale_up, evidence)
-    elif scale_up.event.taint:
+    elif scale_up.event.taint_text:
         # The autoscaler's event says that only taints keep the pod off its node groups.
         taint_key = scale_up.event.taint_key
-        taint = scale_up.event.taint if taint_key else f"the {scale_up.group_noun}'s taint"
+        taint = scale_up.event.taint_text if taint_key else f"the {scale_up.group_noun}'s taint"
         note = f"removing the taint from the {scale_up.group_noun} instead opens it to all pods"
         borrows = _keeps_pod_off_nodes_of_others(taint_key, evidence)
         step = make_step(
@@ -141,16 +141,18 @@ def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualS
             (Row(Label.NOTE, note, is_detail=True),),
             remedy=RemedyKind.BORROW_NODES if borrows else RemedyKind.ADD_TOLERATION,
             repairs_cause=not borrows,
-            in_template=True,
+            changes_template=True,
         )
         yield replace(step, diff=toleration_diff(evidence, taint_key or "TAINT_KEY"))
-    elif scale_up.event.mismatch:
+    elif scale_up.event.unmet_requirements_text:
         # The event names requirements of the pod that no node group meets.
         note = "a group without nodes needs node-template tags that name its labels"
-        may_lack_tags = scale_up.autoscaler == CLUSTER_AUTOSCALER and scale_up.event.names_selector
+        may_lack_tags = (
+            scale_up.autoscaler == CLUSTER_AUTOSCALER and scale_up.event.reports_selector_mismatch
+        )
         yield make_step(
             f"Give {scale_up.autoscaler} a {scale_up.group_noun} "
-            f"that suits the pod's {scale_up.event.mismatch}",
+            f"that suits the pod's {scale_up.event.unmet_requirements_text}",
             (Row(Label.NOTE, note),) if may_lack_tags else (),
             remedy=RemedyKind.NEW_POOL,
             repairs_cause=True,
@@ -178,9 +180,11 @@ def _awaited_group_creator(evidence: Evidence, proposer: Proposer) -> str:
     is_new_shortage = (
         evidence.shortage is not None and (evidence.waited_seconds or 0) <= RETRY_SECONDS
     )
-    # `undecided` means that it is not known whether the autoscaler adds a node. Waiting is advised
+    # `is_undecided` means that it is not known whether the autoscaler adds a node. Waiting is advised
     # only if the diagnosis has no edit to offer.
-    if not (is_new_shortage and scale_up and scale_up.undecided) or any(proposer.edits(evidence)):
+    if not (is_new_shortage and scale_up and scale_up.is_undecided) or any(
+        proposer.edits(evidence)
+    ):
         return ""
     return group_creator([view.node for view in evidence.cluster.nodes.values()])
 
@@ -208,11 +212,15 @@ def with_node_pool_diff(
     # `likeliest_group` is the replayed result of the NodePool that comes closest to adding a node.
     # It is not used if an event of the autoscaler corrects or adds to the replay.
     nearest = None if scale_up.event else forecast.likeliest_group
-    names = [nearest.name] if nearest else [pool.name for pool in forecast.own_pools if pool.suits]
+    names = (
+        [nearest.name]
+        if nearest
+        else [pool.name for pool in forecast.target_pools if pool.suits_pod]
+    )
     node_pool = snapshot.get(NodePool, names[0]) if len(names) == 1 else None
     if node_pool is None or scale_up.autoscaler != KARPENTER:
         return step
-    if nearest and nearest.reason and nearest.reason.why is Why.ONCE_READY:
+    if nearest and nearest.reason and nearest.reason.kind is Why.ONCE_READY:
         node_class = node_pool.spec.template.spec.node_class_ref
         look_for = "the condition that is not True, and the field that it names"
         return step.with_check(checks.manifest(node_class.kind.lower(), node_class.name, look_for))
@@ -292,7 +300,7 @@ def _required_value(key: str, pod: Pod) -> str:
     """Return a value that the pod requires of a node label, or else the placeholder "VALUE"."""
     if key in pod.spec.node_selector:
         return pod.spec.node_selector[key]
-    affinity = pod.spec.required_nodes
+    affinity = pod.spec.required_node_affinity
     terms = affinity.node_selector_terms if affinity else ()
     for term in terms:
         for rule in term.match_expressions:
@@ -315,8 +323,8 @@ def with_cloud_quota_advice(
         return step
     nodes = (view.node for view in evidence.cluster.nodes.values())
     node = next(filter(cloud_of, nodes), None)
-    name = quota_name(scale_up.failure)
-    needed_vcpus = needed_limit(scale_up.failure)
+    name = quota_name(scale_up.failure_event)
+    needed_vcpus = needed_limit(scale_up.failure_event)
     quota = f"quota {name}".rstrip()  # The name is empty if the cloud's error gives none.
     if node is None or (cloud := cloud_of(node)) is None:
         return replace(step, action=f"Raise the {quota} in your cloud account, or free some of it")
@@ -341,7 +349,7 @@ def with_cloud_quota_advice(
         command=command,
         notes=(*step.notes, ask_row, *lookup_rows(cloud, command.placeholders, values)),
         action=f"Raise the {cloud.name} {quota}{in_region}{how_far}",
-        confirm=cloud_command(cloud.global_quotas if is_global else cloud.quotas, names),
+        confirm_command=cloud_command(cloud.global_quotas if is_global else cloud.quotas, names),
         look_for=f"{new_limit} for that quota" if name else "a quota whose usage is near its limit",
     )
 
@@ -353,7 +361,7 @@ def higher_maximum_step(nodes: AddNode, evidence: Evidence) -> ManualStep:
     count = format_count(nodes.count, "node")
     step = ManualStep(
         f"Raise the maximum size of {name} by {count}",
-        result=f"{CLUSTER_AUTOSCALER} can add {count} at its next try",
+        expected_result=f"{CLUSTER_AUTOSCALER} can add {count} at its next try",
         remedy=RemedyKind.RAISE_LIMIT,
         repairs_cause=True,
     )
@@ -371,7 +379,7 @@ def with_pool_maximum_command(step: ManualStep, like: str, evidence: Evidence) -
     if pool is None:
         return step
     filled = pool.add_commands_to(
-        step.instructions, (pool.kind.maximum,), {"maximum": "NEW_MAXIMUM"}
+        step.instructions, (pool.kind.set_maximum_command,), {"maximum": "NEW_MAXIMUM"}
     )
     look_for = "NEW_MAXIMUM: more than the pool's maxSize"
     step = replace(step, notes=(*step.notes, *filled.hints), command=filled.command)
@@ -408,7 +416,7 @@ def more_addresses_step(node: NodeView, evidence: Evidence) -> ManualStep:
     step = ManualStep(
         "Use nodes with more addresses for pods, such as those of a new node pool",
         tuple(notes),
-        result="each node takes more pods",
+        expected_result="each node takes more pods",
         remedy=RemedyKind.NEW_POOL,
     )
     if new_slots <= slots:  # The node has as many slots as a default address range allows.
@@ -427,7 +435,7 @@ def with_first_node_group(step: ManualStep, cluster: ClusterView) -> ManualStep:
     cluster_lookups = (lookup for lookup in AWS.lookups if "pool" not in lookup.command)
     cloud = replace(AWS, lookups=(*cluster_lookups, *FIRST_GROUP_LOOKUPS))
     values = {"new_pool": NEW_POOL, "labels": "", "eks_taints": "", "size": "NODES"}
-    return with_cloud_commands(step, cloud, (EKS.create,), cluster, **values, most="NODES")
+    return with_cloud_commands(step, cloud, (EKS.create_command,), cluster, **values, most="NODES")
 
 
 def with_fargate_profile(step: ManualStep, namespace: str, cluster: ClusterView) -> ManualStep:

@@ -85,10 +85,12 @@ def is_in_dead_zone(edit: Edit, cluster: ClusterView) -> bool:
 
 def _comes_with_machine(taint: Taint, node: Node) -> bool:
     """Return whether every machine of this type has the taint, as with a GPU or spot taint."""
-    # A GPU taint is named after a resource of the node. A known taint with a `proviso` warns of a
+    # A GPU taint is named after a resource of the node. A known taint with a `safe_if_clause` warns of a
     # trait of the machine, such as arm64 processors.
     purpose = purpose_of(taint.key, taint.value)
-    return taint.key in node.status.capacity or (purpose is not None and bool(purpose.proviso))
+    return taint.key in node.status.capacity or (
+        purpose is not None and bool(purpose.safe_if_clause)
+    )
 
 
 def copyable_nodes(cluster: ClusterView) -> list[NodeView]:
@@ -152,7 +154,7 @@ def node_copy_edits(pod: PodView, target_pools: TargetPools) -> Iterator[AddNode
         if edit is not None:
             labels = _labels_to_change(node, pod.pod, needed_labels, target_pools)
             if not _names_existing_pool(labels, cluster):
-                copies.append(replace(edit, labels=tuple(sorted(labels.items()))))
+                copies.append(replace(edit, changed_labels=tuple(sorted(labels.items()))))
     copies.sort(
         key=lambda edit: (new_node_sort_key(edit, target_pools), edit.cpu_milli, edit.memory_bytes)
     )
@@ -181,7 +183,7 @@ def _labels_to_change(
     """Return the labels in which a copy must differ from `node`, for the pod and its volumes."""
     # `needed_labels` has only the first value that an affinity allows. A node that the pod selects
     # may have another allowed value, and keeps it.
-    is_selected = node.name in target_pools.access.selected
+    is_selected = node.name in target_pools.node_access.selected
     wanted = {} if is_selected else dict(needed_labels)
     wanted.update(_labels_for_first_terms(_volume_affinities(pod, target_pools.cluster)))
     return {
@@ -208,7 +210,7 @@ def new_node_sort_key(edit: AddNode, target_pools: TargetPools) -> tuple[int, ..
     """Return a sort key for new nodes that puts plain copies from the pod's own pools first."""
     # A pool can put a node into another zone. Any other label has to be set on the node by hand,
     # and is lost when the pool replaces that node.
-    is_relabelled = any(not is_zone_label(key) for key, _ in edit.labels)
+    is_relabelled = any(not is_zone_label(key) for key, _ in edit.changed_labels)
     if not target_pools.prefers_pool_names:  # The cluster is too small for pools to matter.
         return edit.needs_new_pool, is_relabelled, edit.difference_count
     pool = target_pools.all_pools.by_node[edit.copied_node]
@@ -231,7 +233,7 @@ def _distinct_models(pod: PodView, target_pools: TargetPools, *, by_zone: bool) 
     cluster = target_pools.cluster
     nodes = copyable_nodes(cluster)
     # Pools that the pod is not meant for are copied only if there are no others.
-    nodes = [node for node in nodes if node.name not in target_pools.closed_nodes] or nodes
+    nodes = [node for node in nodes if node.name not in target_pools.nodes_of_closed_pools] or nodes
     devices = _devices_by_node(cluster) if needs_devices(pod) else {}
     ignored_keys = {HOSTNAME}
     if nodes:
@@ -276,7 +278,7 @@ def _needed_labels(pod: Pod, cluster: ClusterView) -> dict[str, str] | None:
 
     Return None if a new node cannot have them, such as when the pod requires a certain hostname.
     """
-    selectors = [pod.spec.required_nodes, *_volume_affinities(pod, cluster)]
+    selectors = [pod.spec.required_node_affinity, *_volume_affinities(pod, cluster)]
     # matchFields selects nodes by name, which no label can satisfy.
     if any(term.match_fields for term in _first_terms(selectors)):
         return None
@@ -313,18 +315,18 @@ def _node_in_new_domain(attempt: Attempt, cluster: ClusterView) -> Iterator[AddN
 
     That helps if the pod's topology spread has fewer domains than its minDomains.
     """
-    skews = attempt.grouped.example_causes(SkewTooLarge)
+    skews = attempt.grouped_traces.example_causes(SkewTooLarge)
     if all(cause.domains >= cause.min_domains for cause in skews):
         return
     for node in copyable_nodes(cluster):
-        for cause in attempt.grouped.causes.get(node.name, ()):
+        for cause in attempt.grouped_traces.causes_by_node.get(node.name, ()):
             if not isinstance(cause, SkewTooLarge) or cause.domains >= cause.min_domains:
                 continue
             edit = node_like(node, attempt.pod.pod.spec.tolerations)
             # With a key such as the hostname, any plain copy is a new domain already.
             if edit is not None and not cause.topology_key.endswith(PER_NODE_SUFFIXES):
                 edit = replace(
-                    edit, labels=((cause.topology_key, NEW_DOMAIN_PREFIX + cause.domain),)
+                    edit, changed_labels=((cause.topology_key, NEW_DOMAIN_PREFIX + cause.domain),)
                 )
                 yield edit.with_capacity_for(attempt.pod.spec_requests, cluster)
                 return

@@ -75,7 +75,7 @@ class RoomSearch(Record, dict=True):
     drained: Selector | None = None
     """The selector of a drain, which would also cordon new nodes that it matches."""
 
-    def find(self, edits: Edits = ()) -> Edits:
+    def find_edits(self, edits: Edits = ()) -> Edits:
         """Return the mildest edits with which the change gets through; () if none are found.
 
         The search begins with `edits`, and adds room to them.
@@ -97,12 +97,12 @@ class RoomSearch(Record, dict=True):
 
         `edits` is the whole fix. It is simulated with the nodes in each other zone of their pool.
         """
-        if not isinstance(edit, AddNode) or edit.in_zone:
+        if not isinstance(edit, AddNode) or edit.is_zone_required:
             return edit
         pool = pools_of(self.cluster).by_node[edit.copied_node]
         if self.lost_zones or any(map(self._would_be_drained, map(edit.for_zone, pool.zones))):
             # The fix has to name the zone, so that the nodes are not added in one that is closed.
-            return replace(edit, in_zone=True)
+            return replace(edit, is_zone_required=True)
         cluster = self.cluster
         model_nodes = (cluster.nodes[name] for name in self.nodes_to_copy if name in cluster.nodes)
         pods = (view.pod for node in model_nodes for view in node.pods)
@@ -113,7 +113,7 @@ class RoomSearch(Record, dict=True):
         own_zone = cluster.nodes[edit.copied_node].labels.get(ZONE)
         for zone in sorted(pool_zones - {own_zone}):
             if not self.simulate(_swap_edit(edits, edit, edit.for_zone(zone))).is_solved:
-                return replace(edit, in_zone=True)
+                return replace(edit, is_zone_required=True)
         return edit
 
     def find_moves(self, *, at_any_price: bool) -> Edits:
@@ -192,7 +192,7 @@ class RoomSearch(Record, dict=True):
             evidence.pod, evidence.cluster, autoscaler
         ).items:
             return merge_node_pool_edits(edits, karpenter_fixes[0].edits)
-        answer = autoscaler.answer(evidence.pod)
+        answer = autoscaler.predict_scale_up(evidence.pod)
         full_groups = answer.suitable_groups if answer.obstacle is Obstacle.LIMIT else ()
         new_maxima = dict.fromkeys(raise_group_maxima(full_groups, self.max_nodes, self.cluster))
         return (*edits, *new_maxima) if new_maxima else ()
@@ -224,14 +224,14 @@ class RoomSearch(Record, dict=True):
         for edit in (*added, *filter(self._can_be_added, self._new_node_choices(pod))):
             if not self._one_more_node_helps(edit, pod, cluster):
                 continue
-            in_zone = edit.in_zone or needs_zone(pod.pod, self.cluster)
+            in_zone = edit.is_zone_required or needs_zone(pod.pod, self.cluster)
             if edit in added:
                 count = edit.count + min(edit.count, nodes_left)
-                return _swap_edit(edits, edit, replace(edit, in_zone=in_zone, count=count))
-            if all(edit.name != other.name for other in added):
+                return _swap_edit(edits, edit, replace(edit, is_zone_required=in_zone, count=count))
+            if all(edit.first_node_name != other.first_node_name for other in added):
                 # The nodes must be there before the change, when no pod is Pending yet. So an
                 # autoscaler adds them only for a higher minimum, not for a higher maximum.
-                return *edits, replace(edit, in_zone=in_zone, needs_higher_minimum=True)
+                return *edits, replace(edit, is_zone_required=in_zone, needs_higher_minimum=True)
         return ()
 
     def _node_to_uncordon(self, evidence: Evidence) -> str:
@@ -241,7 +241,9 @@ class RoomSearch(Record, dict=True):
         """
         closed = {*self.stay_cordoned, *closed_control_plane(evidence.pod, self.cluster)}
         traces = evidence.attempt.traces
-        names = (name for name in self.cluster.cordoned if name in traces and name not in closed)
+        names = (
+            name for name in self.cluster.cordoned_nodes if name in traces and name not in closed
+        )
         # The stage STATE has the nodes that are cordoned, unhealthy, starting or about to go.
         if not all(group.stage is FunnelStage.STATE for group in evidence.remaining_groups):
             return ""
@@ -252,21 +254,21 @@ class RoomSearch(Record, dict=True):
         target_pools = TargetPools(pod.pod, self.cluster)
         tolerations = pod.pod.spec.tolerations
         for name in dict.fromkeys(self.nodes_to_copy):
-            if name not in target_pools.open_nodes:
+            if name not in target_pools.allowed_nodes:
                 continue
             if edit := node_like(self.cluster.nodes[name], tolerations):
                 yield edit
         yield from node_copy_edits(pod, target_pools)
         if self.lost_zones or self.drained:  # The change may close all the choices so far.
-            for name in sorted(target_pools.open_nodes):
+            for name in sorted(target_pools.allowed_nodes):
                 if edit := node_like(self.cluster.nodes[name], tolerations):
                     yield edit
 
     def _one_more_node_helps(self, edit: AddNode, pod: PodView, cluster: ClusterView) -> bool:
         """Return whether the pod would fit a further node of the edit's kind in `cluster`."""
-        name = f"{edit.name}-next"
-        cluster = cluster.with_objects(edit.objects([name], self.cluster))
-        return name in self.scheduler.place(pod, cluster).feasible
+        name = f"{edit.first_node_name}-next"
+        cluster = cluster.with_objects(edit.new_node_objects([name], self.cluster))
+        return name in self.scheduler.place(pod, cluster).feasible_nodes
 
 
 def _swap_edit(edits: Edits, old: Edit, new: Edit) -> Edits:

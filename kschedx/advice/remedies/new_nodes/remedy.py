@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 def _propose_nodes(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
     """Yield sets of edits that add one node, unless PreFilter rejects the pod for all nodes."""
-    if attempt.prefilter is None:
+    if attempt.prefilter_rejection is None:
         yield from nodes_for_pod(attempt, TargetPools(attempt.pod.pod, cluster))
 
 
@@ -47,8 +47,8 @@ def _propose_larger_machine(search: RemedySearch) -> Iterator[Proposal]:
 
 def _extend_to_whole_rollout(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a fix with more nodes, if those for the waiting pods leave their rollout stuck."""
-    outcomes = search.outcomes
-    if search.problem.is_foreseen or outcomes is None or not search.problem.can_be_repeated:
+    outcomes = search.outcome_simulator
+    if search.problem.is_predicted or outcomes is None or not search.problem.can_be_repeated:
         return
     node_fixes = [fix for fix in search.fixes if set(fix.codes) == {AddNode.code}]
     if not node_fixes or not all(fix.is_partial for fix in node_fixes):
@@ -79,13 +79,13 @@ def propose_nodes_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
     if any(fix.solves_problem and fix.codes == (RecreatePods.code,) for fix in goal.working_fixes):
         new_nodes_can_help = False
     if new_nodes_can_help and would_be_shown(RemedyKind.GROW_POOL, goal.working_fixes):
-        edits = search.find()
+        edits = search.find_edits()
         if not edits and (narrower_search := room_search_for(goal, for_others_too=False)):
-            edits = narrower_search.find()
-        yield ProposedEdits(edits, is_exact=True)
+            edits = narrower_search.find_edits()
+        yield ProposedEdits(edits, has_final_amounts=True)
     # The caller has tested the proposal above by now. If it works, it is in `working_fixes`.
     if not goal.working_fixes and goal.rollout is not None:
-        yield ProposedEdits(search.find_moves(at_any_price=True), is_exact=True)
+        yield ProposedEdits(search.find_moves(at_any_price=True), has_final_amounts=True)
 
 
 def buys_machine_for_surge(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
@@ -111,5 +111,5 @@ REMEDY: Final = Remedy(
     propose=_propose_larger_machine,
     revise=_extend_to_whole_rollout,
     for_unschedulable_pod=_propose_nodes,
-    against_risk=dict.fromkeys(RISKS_OF_MISSING_PODS, propose_nodes_before_change),
+    propose_by_risk=dict.fromkeys(RISKS_OF_MISSING_PODS, propose_nodes_before_change),
 )

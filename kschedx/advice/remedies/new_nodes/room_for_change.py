@@ -34,7 +34,7 @@ def room_search_for(goal: GoalSearch, *, for_others_too: bool = True) -> RoomSea
     if goal.drain is not None or has_huge_pending_workload(goal.run.world):
         return None
     # Such a rollout is stuck only because pods that fail now are assumed never to recover.
-    if goal.rollout is not None and goal.rollout.worst.pods_assumed_not_to_recover:
+    if goal.rollout is not None and goal.rollout.worst_run.pods_assumed_not_to_recover:
         return None
     owners = [goal.owner]
     if goal.rollout is None and for_others_too:
@@ -52,9 +52,9 @@ def _build_search(goal: GoalSearch, owners: Sequence[Owner]) -> RoomSearch:
 
     def simulate(edits: Edits) -> SimulationEnding:
         tried = goal.simulate(ProposedEdits(edits))
-        analysis = tried.first_failing.rollout
+        analysis = tried.for_first_failing_workload.rollout
         # The thieves are the pods that took the room which the rollout's old pods had freed.
-        thieves = analysis.run.thieves if analysis else ()
+        thieves = analysis.run_report.thieves if analysis else ()
         is_solved = tried.reaches_goal and not tried.pending_pods(other_owners)
         live_thieves = (tried.run.world.store.pods.get(thief.pod) for thief in thieves)
         competitor = next((live.pod for live in live_thieves if live), None)
@@ -70,7 +70,7 @@ def _build_search(goal: GoalSearch, owners: Sequence[Owner]) -> RoomSearch:
     workloads = [member.workload_after() for member in (goal, *goal.same_cause_goals)]
     replicas = sum(workload.replicas if workload else 1 for workload in workloads)
     pod_count = len(world.cluster.waiting) + len(goal.cluster.waiting) + 2 * replicas
-    scheduler = control_plane.scheduler_for(goal.pod())
+    scheduler = control_plane.scheduler_for(goal.typical_pod())
     drain = drain_in(goal.run)
     return RoomSearch(
         goal.cluster,
@@ -91,7 +91,7 @@ def _explain_pending_pod(tried: SimulatedEdits, owners: Sequence[Owner]) -> Evid
     For a rollout, also record it in `goal.obstacles` if its kind of cause is a new one.
     """
     goal = tried.goal
-    evidence = tried.first_failing.waiting_pod(owners)
+    evidence = tried.for_first_failing_workload.waiting_pod(owners)
     if evidence is not None and tried.rollout is not None:
         # A stage is a category of causes, such as taints or capacity. Later on, a mix of stages
         # comes from the nodes that the search has added, and is no new obstacle.
@@ -115,5 +115,7 @@ def later_obstacle(goal: GoalSearch) -> Row | None:
             # Only a pod with an ordinal, as in a StatefulSet, has a name that can be predicted.
             has_known_name = workload_kind(goal.owner.kind).has_ordinals
             pod_name = evidence.pod.name if has_known_name else "a later pod"
-            return Row(Label.THEN, pending_summary(evidence, pod_name).reason, is_computed=True)
+            return Row(
+                Label.THEN, pending_summary(evidence, pod_name).reason, is_from_simulation=True
+            )
     return None

@@ -31,7 +31,11 @@ def nodes_for_whole_rollout(
     is_out_of_work = extra_work_limit()
 
     def simulate(edits: Edits) -> SimulationEnding:
-        outcome = None if is_out_of_work() else outcomes.of(edits, pod, WantedOutcome.REACHES_GOAL)
+        outcome = (
+            None
+            if is_out_of_work()
+            else outcomes.outcome_of(edits, pod, WantedOutcome.REACHES_GOAL)
+        )
         if outcome is None or outcome.not_checked:
             return SimulationEnding(is_solved=False, explain_pending_pod=lambda: None)
         return SimulationEnding(outcome.reaches_goal, partial(outcomes.explain_stop, edits, pod))
@@ -51,11 +55,11 @@ def nodes_for_whole_rollout(
     )
     edits: Edits = ()
     with Allowance(SearchKind.FURTHER_FIXES):
-        edits = room.find(partial_fix.edits)
+        edits = room.find_edits(partial_fix.edits)
     if is_out_of_work():
         return  # the numbers may be higher than needed
     if edits and all(isinstance(edit, AddNode) for edit in edits):
-        fix = search.tested(replace(partial_fix, edits=edits).with_trial(nodes=()))
+        fix = search.simulate_fix(replace(partial_fix, edits=edits).with_trial(best_nodes=()))
         if fix.solves_problem:
             search.withdraw(partial_fix)
             yield fix

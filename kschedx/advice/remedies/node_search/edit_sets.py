@@ -60,15 +60,17 @@ from kschedx.replay.engine.traces import NodeTrace
 
 def is_fixable(attempt: Attempt) -> bool:
     """Return whether the pod fits no node, for a reason that some edit could remove."""
-    if attempt.winners:
+    if attempt.best_nodes:
         return False
-    if attempt.prefilter is not None:
+    if attempt.prefilter_rejection is not None:
         fixable_causes = (ClaimNotBound, ClaimNotFound, DEVICE_CLASS_NOT_FOUND.if_loaded)
-        return any(isinstance(cause, fixable_causes) for cause in attempt.prefilter.causes)
+        return any(
+            isinstance(cause, fixable_causes) for cause in attempt.prefilter_rejection.causes
+        )
     # Nodes have rejected the pod, PreFilter has ruled nodes out, or a device selector has failed.
     return (
         bool(attempt.traces)
-        or attempt.narrowed_to is not None
+        or attempt.prefilter_node_names is not None
         or isinstance(attempt.error_cause, SELECTOR_FAILED.if_loaded)
     )
 
@@ -94,7 +96,7 @@ def edit_sets_to_try(
         labels_control_plane = any(
             is_control_plane(cluster.nodes[name].node) for name in labelled_nodes
         )
-        kind = usable.kind_of(edits)
+        kind = usable.remedy_kind_of(edits)
         return kind, cost, edit_count, pool_ranks, tie_breakers, labels_control_plane, message
 
     return sorted(sets, key=sort_key)
@@ -133,9 +135,9 @@ def _enters_reserved_node(edit: Edit) -> bool:
     """Return whether the edit tolerates a taint that may reserve a node for other pods."""
     if not isinstance(edit, AddToleration) or edit.is_spot:
         return False
-    # A known taint with a `proviso` only warns of a trait of the machine, such as arm64.
+    # A known taint with a `safe_if_clause` only warns of a trait of the machine, such as arm64.
     purpose = purpose_of(edit.taint.key, edit.taint.value)
-    return purpose is None or not purpose.proviso
+    return purpose is None or not purpose.safe_if_clause
 
 
 def edits_against_cause(cause: Cause, pod_and_node: PodAndRejectingNode) -> Iterator[Edit]:
@@ -157,7 +159,7 @@ def edits_against_cause(cause: Cause, pod_and_node: PodAndRejectingNode) -> Iter
 @cache
 def _proposers_against(kind: type[Cause]) -> list[RejectionProposer]:
     """Return the functions of all remedies that propose edits against this class of cause."""
-    proposers = (entry_for_class(kind, remedy.against_rejection) for remedy in remedies())
+    proposers = (entry_for_class(kind, remedy.propose_by_rejection) for remedy in remedies())
     return [propose for propose in proposers if propose is not None]
 
 

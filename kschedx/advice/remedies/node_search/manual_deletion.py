@@ -13,8 +13,8 @@ def find_manual_deletion(fixes: Fixes, attempt: Attempt, cluster: ClusterView) -
     for fix in (*fixes.items, *fixes.avoid):
         deletions = [edit for edit in fix.edits if isinstance(edit, DeletePods)]
         keys = tuple(key for edit in deletions for key in edit.pods)
-        victims = map(cluster.find, keys)
+        victims = map(cluster.find_pod, keys)
         outranks_all = all(victim is not None and victim.priority < priority for victim in victims)
-        if fix.trial.nodes and len(deletions) == len(fix.edits) and outranks_all:
-            return ByHand.of(keys, fix.trial.nodes, attempt, cluster)
+        if fix.trial.best_nodes and len(deletions) == len(fix.edits) and outranks_all:
+            return ByHand.of(keys, fix.trial.best_nodes, attempt, cluster)
     return None

@@ -65,10 +65,10 @@ def hints_for(search: RemedySearch, investigation: Investigation) -> Hints:
     evidence = investigation.evidence
     proposals = proposals_for(investigation)
     cloud_fails = evidence.scale_up is not None and evidence.scale_up.obstacle in _CANNOT_GROW
-    has_repair = any(step.repairs_cause and step.changes for step in proposals.manual_steps)
+    has_repair = any(step.repairs_cause and step.makes_change for step in proposals.manual_steps)
     codes_of_complete_fixes = {fix.codes for fix in search.fixes if fix.solves_problem}
     has_simulated_fix = any(
-        fix.solves_problem and not fix.veto and search.review.would_show(fix)
+        fix.solves_problem and not fix.reason_to_avoid and search.review.would_show(fix)
         for fix in search.fixes
     )
 
@@ -86,7 +86,7 @@ def hints_for(search: RemedySearch, investigation: Investigation) -> Hints:
         is_solved=has_simulated_fix,
         with_details=search.wants_details,
         # In that case the caller simulates each result, together with the user's change.
-        outcomes=None if search.is_tested_with_change else search.outcomes,
+        outcomes=None if search.is_tested_with_change else search.outcome_simulator,
     )
 
 
@@ -123,8 +123,8 @@ def _test_for_placed_pod(edits: Edits, search: RemedySearch) -> Fix:
     replacement = replacement_of(pod, cluster.snapshot)
     new_pod, new_cluster = apply_all(edits, replacement, cluster.without_pods([pod.key]))
     attempt = search.scheduler.attempt(new_cluster.view(new_pod), new_cluster, dry_runs=False)
-    winners = attempt.winners
-    feasible = attempt.feasible
+    winners = attempt.best_nodes
+    feasible = attempt.feasible_nodes
     edited_pod, _ = apply_all(edits, pod, cluster)
     named_node = edited_pod.spec.node_name
     if named_node not in ("", pod.spec.node_name):
@@ -132,14 +132,14 @@ def _test_for_placed_pod(edits: Edits, search: RemedySearch) -> Fix:
         feasible = tuple(name for name in feasible if name == named_node)
         winners = feasible
 
-    fix = Fix(edits, trial=Trial(nodes=winners), repairs_cause=True)
+    fix = Fix(edits, trial=Trial(best_nodes=winners), repairs_cause=True)
     fix = fix.with_other_nodes(feasible, new_pod, new_cluster)
-    tested = search.tested(fix)
+    tested = search.simulate_fix(fix)
     stop = tested.outcome and tested.outcome.stop
     # The simulation does not see every field, such as the name of a Secret. So if this pod stays
     # unready in it, that does not prove the fix wrong.
     stays_unready = stop and (stop.code, stop.pod) == (StopCode.NOT_READY, pod.key)
-    return fix.in_doubt() if stays_unready else tested
+    return fix.marked_uncertain() if stays_unready else tested
 
 
 REMEDY: Final = Remedy(propose=_propose)

@@ -121,7 +121,7 @@ def solve_pod(
         only_shown=True, with_details=hints.with_details, max_per_kind=1, is_solved=hints.is_solved
     )
     fixes = search(solver, limits, review)
-    card_fixes = [fix for fix in fixes if not fix.veto and review.would_show(fix)]
+    card_fixes = [fix for fix in fixes if not fix.reason_to_avoid and review.would_show(fix)]
     if not (hints.is_solved or any(fix.solves_problem for fix in card_fixes)):
         # Without a complete fix, the card may show partial ones, so all their harm must be known.
         fixes = list(map(solver.with_all_harm, fixes))
@@ -188,7 +188,7 @@ class _PodSolver(Solver[ProposedEdits]):
         preemption = self.attempt.preemption
         priority = self.attempt.pod.priority
         outranks = any(lowest < priority for lowest in self.cluster.by_lowest_priority)
-        return outranks and not (preemption is not None and preemption.nominated)
+        return outranks and not (preemption is not None and preemption.nominatable_nodes)
 
     def proposals(self) -> Iterator[ProposedEdits]:
         attempt = self.attempt
@@ -218,8 +218,8 @@ class _PodSolver(Solver[ProposedEdits]):
         """Return the sets of edits against the causes in `attempt`, the most preferred first."""
         target_pools = TargetPools(attempt.pod.pod, cluster)
         # The closed nodes are those of the pools that the pod is not meant for.
-        closed = frozenset() if self.hints.may_use_any_pool else target_pools.closed_nodes
-        causes_by_node = attempt.grouped.causes
+        closed = frozenset() if self.hints.may_use_any_pool else target_pools.nodes_of_closed_pools
+        causes_by_node = attempt.grouped_traces.causes_by_node
         causes_in_own_pools = (
             causes for name, causes in causes_by_node.items() if name not in closed
         )
@@ -229,12 +229,12 @@ class _PodSolver(Solver[ProposedEdits]):
         )
         if self.hints.oversized_resources or self.hints.cannot_grow or is_cut_off_from_volume:
             # The pod's own pools will not do, so it may use any nodes whose taints it tolerates.
-            closed -= target_pools.access.tolerated
+            closed -= target_pools.node_access.tolerated
         edit_sets = edit_sets_to_try(attempt, target_pools, usable, closed)
         return [edits for edits in edit_sets if are_supported(edits, cluster.snapshot)]
 
-    def kind_of(self, edits: Edits) -> RemedyKind:
-        return self.usable.kind_of(edits)
+    def remedy_kind_of(self, edits: Edits) -> RemedyKind:
+        return self.usable.remedy_kind_of(edits)
 
     def replay(self, proposed: ProposedEdits) -> Fix | None:
         # Once the user has a fix, further ones get less effort.
@@ -242,7 +242,11 @@ class _PodSolver(Solver[ProposedEdits]):
         is_large = (
             len(self.cluster.nodes) > MAX_NODES_FOR_SAMPLING and not self.hints.may_use_any_pool
         )
-        if has_fix_already and is_large and self.kind_of(proposed.edits) is RemedyKind.PRIORITY:
+        if (
+            has_fix_already
+            and is_large
+            and self.remedy_kind_of(proposed.edits) is RemedyKind.PRIORITY
+        ):
             self.review.reject(Fix(proposed.edits), TOO_COSTLY)
             return None
         with less_extra_work() if has_fix_already else nullcontext():
@@ -255,7 +259,7 @@ class _PodSolver(Solver[ProposedEdits]):
         completed with a second edit, or with new nodes.
         """
         fix = self._test_edits(edits)
-        kind = self.kind_of(edits)
+        kind = self.remedy_kind_of(edits)
         is_of_diagnosis = edits in self.hints.diagnosis_edits
         is_repair = is_of_diagnosis and kind.is_repair
         if fix is None and (is_repair or isinstance(edits[0], ProvideClaim)):
@@ -270,8 +274,8 @@ class _PodSolver(Solver[ProposedEdits]):
         elif fix.is_partial and kind.is_repair:
             fix = self._repair_with_new_nodes(fix.edits) or fix
         if not is_repair:  # A repair keeps its kind, whatever was added to it.
-            kind = self.kind_of(fix.edits)
-        return replace(fix, repairs_cause=is_repair, stated_kind=kind)
+            kind = self.remedy_kind_of(fix.edits)
+        return replace(fix, repairs_cause=is_repair, remedy_kind_override=kind)
 
     def _repair_with_second_step(self, edits: Edits) -> Fix | None:
         """Return the first harmless fix for all obstacles, a complete one if possible; or None."""
@@ -280,7 +284,7 @@ class _PodSolver(Solver[ProposedEdits]):
             fix = self._test_edits(completed)
             # The test drops needless edits. A second step that works alone is no repair, and its
             # wording assumes the first step.
-            if fix and not fix.veto and edits[0] in fix.edits:
+            if fix and not fix.reason_to_avoid and edits[0] in fix.edits:
                 if not fix.is_partial:
                     return fix
                 partial_fix = partial_fix or fix
@@ -305,9 +309,9 @@ class _PodSolver(Solver[ProposedEdits]):
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         attempt = self.scheduler.attempt(cluster.view(pod), cluster)
         # A held pod is not tried at all. The outcomes above NOT_CHECKED are the definite failures.
-        is_surely_rejected = attempt.held is None and attempt.outcome > NOT_CHECKED
+        is_surely_rejected = attempt.pre_enqueue_rejection is None and attempt.outcome > NOT_CHECKED
         if is_surely_rejected:
-            return self._simulate(Fix(edits).in_doubt())
+            return self._simulate(Fix(edits).marked_uncertain())
         return Fix(edits, trial=Trial(Proof.UNTESTED))
 
     def _correction_with_scale_up(self, edits: Edits) -> Fix | None:
@@ -337,7 +341,7 @@ class _PodSolver(Solver[ProposedEdits]):
         steps = [*own, *self._edit_sets(attempt, cluster, usable)]
         if isinstance(first_step[0], CorrectNodeLabel):
             # The corrected label selects a kind of node that exists, so no new pool is needed.
-            steps = [step for step in steps if self.kind_of(step) is not RemedyKind.NEW_POOL]
+            steps = [step for step in steps if self.remedy_kind_of(step) is not RemedyKind.NEW_POOL]
         return sorted(dict.fromkeys(steps), key=self._is_priority_for_details)
 
     def _test_edits(self, edits: Edits) -> Fix | None:
@@ -358,14 +362,16 @@ class _PodSolver(Solver[ProposedEdits]):
             self.review.reject(Fix(edits), rule)
             return None
         if veto:
-            return fix.with_veto(veto)
+            return fix.with_reason_to_avoid(veto)
         simulated = self._simulate(fix)
         if not simulated.solves_problem and (strategy := self._strategy_for(fix.edits)):
             without_surge = self._simulate(replace(fix, edits=(*fix.edits, strategy)))
             if without_surge.solves_problem:
                 simulated = without_surge
         # A partial fix counts only if it gets at least one pod a node.
-        helps = not simulated.is_partial or (simulated.outcome and simulated.outcome.best.placed)
+        helps = not simulated.is_partial or (
+            simulated.outcome and simulated.outcome.best_case.placed
+        )
         return simulated if helps else None
 
     def _rule_against(self, fix: Fix, *, is_vetoed: bool) -> FixRule | None:
@@ -399,7 +405,7 @@ class _PodSolver(Solver[ProposedEdits]):
         for edit in reversed(edits):
             fewer_edits = tuple(other for other in needed_edits if other is not edit)
             shorter_fix = self.schedule(fewer_edits) if fewer_edits else None
-            if shorter_fix and len(shorter_fix.trial.evicts) <= len(fix.trial.evicts):
+            if shorter_fix and len(shorter_fix.trial.evicted_pods) <= len(fix.trial.evicted_pods):
                 needed_edits = fewer_edits
                 fix = shorter_fix
         return fix
@@ -435,7 +441,7 @@ class _PodSolver(Solver[ProposedEdits]):
         """Return whether the edit leaves next to nothing of a request that some node could meet."""
         if not is_deep_cut(edit) or edit.resource in self.hints.oversized_resources:
             return False
-        return edit.size > _DEEPEST_CUT
+        return edit.change_size > _DEEPEST_CUT
 
     def _strategy_for(self, edits: Edits) -> SetStrategy | None:
         """Return an edit that sets maxSurge 0 and maxUnavailable 1, to accompany new tolerations.
@@ -469,24 +475,24 @@ class _PodSolver(Solver[ProposedEdits]):
             attempt = self.scheduler.place(view, cluster, dry_runs=True)
         else:
             attempt = quick_attempt(view, cluster, self.scheduler)
-        if not (attempt.winners and attempt.outcome is FilterResult.FITS):
+        if not (attempt.best_nodes and attempt.outcome is FilterResult.FITS):
             return self._fix_by_preemption(edits, attempt, cluster) if tries_preemption else None
 
-        if unattachable_nodes(pod, attempt.winners, cluster):
+        if unattachable_nodes(pod, attempt.best_nodes, cluster):
             return None
-        cluster_with_pod = self.scheduler.bind(attempt.pod, cluster, attempt.winners[0])
+        cluster_with_pod = self.scheduler.bind(attempt.pod, cluster, attempt.best_nodes[0])
         resolved = [self._resolve_deletion(edit, cluster_with_pod) for edit in edits]
         if None in resolved:
             return None
-        fix = Fix(tuple(filter(None, resolved)), trial=Trial(nodes=attempt.winners))
+        fix = Fix(tuple(filter(None, resolved)), trial=Trial(best_nodes=attempt.best_nodes))
         if raises_priority:
-            fix = self._with_overtaken_pods(fix, attempt.winners[0], view.priority)
-        return fix.with_other_nodes(attempt.feasible, pod, cluster)
+            fix = self._with_overtaken_pods(fix, attempt.best_nodes[0], view.priority)
+        return fix.with_other_nodes(attempt.feasible_nodes, pod, cluster)
 
     def _with_overtaken_pods(self, fix: Fix, node: str, new_priority: int) -> Fix:
         """Return the fix with a Harm row, if the pod takes room that was kept for other pods."""
         # The scheduler keeps room for a nominated pod only from pods that do not outrank it.
-        nominated = self.cluster.nominated.get(node, ())
+        nominated = self.cluster.nominated_pods.get(node, ())
         keys = [pod.key for pod in nominated if self.pod.priority <= pod.priority < new_priority]
         if not keys:
             return fix
@@ -498,16 +504,18 @@ class _PodSolver(Solver[ProposedEdits]):
     ) -> Fix | None:
         """Return the edits as a fix if the edited pod gets a node by preemption; else None."""
         preemption = attempt.preemption
-        if preemption is None or not preemption.enabled or not preemption.nominated:
+        if preemption is None or not preemption.enabled or not preemption.nominatable_nodes:
             return None
-        victims = preemption.candidates[preemption.nominated[0]].victims
+        victims = preemption.candidates[preemption.nominatable_nodes[0]].victims
         if self._evicts_sibling(victims) or all(victim.terminating for victim in victims):
             return None
         # An eviction can restart a whole group, such as a LeaderWorkerSet's, with the pod in it.
         if self.pod.key in pods_stopped_with((victim.key for victim in victims), cluster.snapshot):
             return None
         keys = tuple(victim.key for victim in victims)
-        return Fix(edits, trial=Trial(nodes=tuple(preemption.nominated), price=Price(keys)))
+        return Fix(
+            edits, trial=Trial(best_nodes=tuple(preemption.nominatable_nodes), price=Price(keys))
+        )
 
     def _adds_useless_node(self, edits: Edits, edited_cluster: ClusterView) -> bool:
         """Return whether the edits only add a node, and the pod certainly still fits none.
@@ -521,7 +529,7 @@ class _PodSolver(Solver[ProposedEdits]):
             return False
         if Ability.FILTER_NODE not in self.scheduler.abilities:
             return False
-        node = edited_cluster.nodes[edit.name]
+        node = edited_cluster.nodes[edit.first_node_name]
         if pod.affinity.required or any(other.namespace == pod.namespace for other in node.pods):
             return False
         rules = self.scheduler.rules_if_tried(pod, edited_cluster)
@@ -550,7 +558,7 @@ class _PodSolver(Solver[ProposedEdits]):
             return None
         if claims:
             return MovePodsWithoutClaims.of(edit.node, edit.pods, claims, self.cluster)
-        pods = [view.pod for key in edit.pods if (view := self.cluster.find(key)) is not None]
+        pods = [view.pod for key in edit.pods if (view := self.cluster.find_pod(key)) is not None]
         if pods and all(pod.terminating for pod in pods):
             return EndDeletion(edit.node, edit.pods, tuple(p.metadata.finalizers for p in pods))
         return edit
@@ -562,7 +570,7 @@ class _PodSolver(Solver[ProposedEdits]):
         fixes are returned as they are.
         """
         outcomes = self.hints.outcomes
-        return outcomes.tested(fix, self.pod) if outcomes and fix.is_partial else fix
+        return outcomes.simulate_fix(fix, self.pod) if outcomes and fix.is_partial else fix
 
     def _allows(self, edits: Edits) -> bool:
         return self.hints.allows(edits) and self.review.allows(edits)

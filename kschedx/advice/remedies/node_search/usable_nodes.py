@@ -62,7 +62,7 @@ class UsableNodes(Record):
         closed = closed_control_plane(attempt.pod.pod, cluster)
         # The closed nodes come last, and count only if the pod's volumes rule out all the others.
         volumes_allow_a_worker = False
-        causes_by_node = attempt.grouped.causes
+        causes_by_node = attempt.grouped_traces.causes_by_node
         for name in sorted(causes_by_node, key=closed.__contains__):
             if name in closed and volumes_allow_a_worker:
                 break
@@ -82,7 +82,7 @@ class UsableNodes(Record):
                 volumes_allow_a_worker = True
         return cls(cluster, frozenset(closed), has_any=False)
 
-    def kind_of(self, edits: Edits) -> RemedyKind:
+    def remedy_kind_of(self, edits: Edits) -> RemedyKind:
         """Return the kind of fix that these edits are for this pod."""
         borrows = any(map(self._borrows, edits))
         return RemedyKind.BORROW_NODES if borrows else remedy_kind_in_cluster(edits, self.cluster)
@@ -115,7 +115,10 @@ def _is_any_node_only_full(attempt: Attempt) -> bool:
             return cause.requested <= cause.allocatable
         return isinstance(cause, TooManyPods) or _is_temporary(cause)
 
-    return any(causes and all(map(can_pass, causes)) for causes in attempt.grouped.causes.values())
+    return any(
+        causes and all(map(can_pass, causes))
+        for causes in attempt.grouped_traces.causes_by_node.values()
+    )
 
 
 def _common_taints(cluster: ClusterView, nodes: tuple[str, ...]) -> set[Taint]:

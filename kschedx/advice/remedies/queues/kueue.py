@@ -102,12 +102,14 @@ def _quota_change(queue: ClusterQueue, field: str, quotas: tuple[_Quota, ...]) -
         ]
         patch.append(add_operation(f"{resource_path}/{field}", format_exact(resource, quota.after)))
         unit = Unit.of(resource, quota.after, [quota.before])
-        after = unit.amount(quota.after, needed=True)
-        clauses.append(f"from {unit.number(quota.before)} to {after} in flavor {quota.flavor}")
+        after = unit.format_with_noun(quota.after, needed=True)
+        clauses.append(
+            f"from {unit.format_number(quota.before)} to {after} in flavor {quota.flavor}"
+        )
     message = f"raise the {field} of ClusterQueue {queue.name} {clauses[0]}"
     notes = [Row(Label.NOTE, f"also raise it {join_all(clauses[1:])}")] if len(clauses) > 1 else []
     change = patch_change(_STEP_CODES[field], message, queue, patch, *notes)
-    return replace(change, amounts=quotas, with_amounts=partial(_quota_change, queue, field))
+    return replace(change, amount_edits=quotas, with_amounts=partial(_quota_change, queue, field))
 
 
 _MAX_TRIES: Final = 5
@@ -158,7 +160,11 @@ class AdmissionSolver:
         evidence = self.evidence
         # No change is needed if Kueue admits the Workload anyway, also by evicting others. None
         # can be tested if the job has no Workload.
-        is_needless = not evidence.waits or evidence.verdict.victims or not evidence.queued.workload
+        is_needless = (
+            not evidence.waits_for_quota
+            or evidence.verdict.victims
+            or not evidence.queued_job.workload
+        )
         with Allowance(SearchKind.FIXES) as allowance:
             if not is_needless and not isinstance(self.diagnosis, AdmissionNotChecked):
                 for change in propose_repairs(evidence):
@@ -196,7 +202,7 @@ class AdmissionSolver:
                 self._kept[-1] = milder
             return is_enough
 
-        minimize_amounts(tried.change.amounts, keep_if_enough)
+        minimize_amounts(tried.change.amount_edits, keep_if_enough)
 
     def _try(self, change: QueueingChange) -> TriedChange:
         """Replay Kueue with the change, for the cohorts of the Workload's old and new queue."""
@@ -207,8 +213,8 @@ class AdmissionSolver:
             item.key: item for item in change.objects if isinstance(item, KueueWorkload)
         }
         workload = changed_workloads.get(before.workload.key, before.workload)
-        after = replace(before, queued=replace(before.queued, workload=workload))
-        queues = before.queue.name, after.local_queue.spec.cluster_queue
+        after = replace(before, queued_job=replace(before.queued_job, workload=workload))
+        queues = before.cluster_queue.name, after.local_queue.spec.cluster_queue
         after = replace(after, kueue=before.kueue.restricted_to_queues(queues, change.objects))
         diagnosis = diagnose_admission(after)
         evicts = newly_evicted(before, after)
@@ -223,7 +229,7 @@ class AdmissionSolver:
     def _try_quota_changes(self) -> Iterator[TriedChange]:
         """Try a higher borrowingLimit, another queue's lendingLimit, and then the nominalQuota."""
         evidence = self.evidence
-        own_queue = evidence.queue.name
+        own_queue = evidence.cluster_queue.name
         # Kueue does not even try a Workload that waits behind the head of its queue.
         if evidence.verdict.obstacle is QueueObstacle.BEHIND_HEAD:
             return
@@ -271,7 +277,9 @@ class AdmissionSolver:
                 tried.after.evidence_about(workload.key) for workload in tried.after.siblings
             )
             waiting = max(
-                siblings, key=lambda sibling: sibling.verdict.place or 0, default=tried.after
+                siblings,
+                key=lambda sibling: sibling.verdict.queue_position or 0,
+                default=tried.after,
             )
 
 

@@ -63,10 +63,10 @@ class QueueingChange(Edit):
     """The object to change, if the snapshot has it."""
     notes: tuple[Row, ...] = ()
     diffs: tuple[Diff, ...] = ()
-    amounts: Edits = ()
+    amount_edits: Edits = ()
     """The numbers in the change, which the search makes as mild as it can."""
     with_amounts: Callable[[Any], "QueueingChange"] | None = None
-    """The function that makes the same change with other `amounts`."""
+    """The function that makes the same change with other `amount_edits`."""
 
     @property
     def remedy(self) -> RemedyKind:
@@ -134,7 +134,7 @@ def add_operation(path: str, value: object) -> Operation:
 
 def propose_repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield a change for each fault that blocks the Workload, however much quota is free."""
-    queue = evidence.queue
+    queue = evidence.cluster_queue
     name = evidence.queue_name
     attempt = evidence.current_attempt
     for item in (evidence.local_queue, queue):
@@ -159,7 +159,7 @@ def propose_repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
 
 def _remove_missing_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield the change that removes flavors which do not exist, and so make the queue inactive."""
-    queue = evidence.queue
+    queue = evidence.cluster_queue
     faults = (fault for fault in evidence.inactivity_reasons if fault.reason == "FlavorNotFound")
     missing_names = next((fault.names for fault in faults), ())
     if not missing_names:
@@ -178,7 +178,7 @@ def _remove_missing_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingCha
 
 def _label_namespace(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield the change that gives the namespace the labels which the ClusterQueue selects."""
-    selector = evidence.queue.spec.namespace_selector
+    selector = evidence.cluster_queue.spec.namespace_selector
     name = evidence.namespace
     if selector is None or (namespace := evidence.snapshot.get(Namespace, name)) is None:
         return
@@ -220,12 +220,12 @@ def _cover_resources(evidence: AdmissionEvidence, flavor_count: int) -> Queueing
             patch.append(add_operation(f"{path}/flavors/{index}/resources/-", value))
     suffix = " in each flavor" if flavor_count > 1 else ""
     message = f"give {evidence.queue_name} a quota of {join_few_names(quotas)}{suffix}"
-    return patch_change("cover-resource", message, evidence.queue, patch)
+    return patch_change("cover-resource", message, evidence.cluster_queue, patch)
 
 
 def propose_policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield changes of the queue's order and of its preemption policy, the mildest first."""
-    queue = evidence.queue
+    queue = evidence.cluster_queue
     name = evidence.queue_name
     is_strict = queue.spec.queueing_strategy == "StrictFIFO"
     if is_strict and evidence.verdict.obstacle is QueueObstacle.BEHIND_HEAD:

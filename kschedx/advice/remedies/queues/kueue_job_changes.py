@@ -54,8 +54,8 @@ def _job_change(
 
     `spec` has the fields that all waiting Workloads of the job get as a result.
     """
-    owner = evidence.queued.owner
-    job = evidence.queued.item
+    owner = evidence.queued_job.owner
+    job = evidence.queued_job.owner_object
     # The step's patch is only for a suspended Job. Other owners need its command, or are recreated.
     is_suspended_job = isinstance(job, Workload) and job.runs_to_completion and job.suspended
     patch = step.patch if is_suspended_job else ()
@@ -82,7 +82,7 @@ def propose_other_queues(evidence: AdmissionEvidence) -> Iterator[QueueingChange
     for name in sorted(others, key=lambda other: queues[other].spec.cluster_queue != current):
         step = Step("use-queue", f"use LocalQueue {name}", command=_queue_command(evidence, name))
         job = _job_name(evidence)
-        if evidence.queued.owner.kind == "Workload":
+        if evidence.queued_job.owner.kind == "Workload":
             diff = diff_of(job, {"queueName": current}, {"queueName": name}, "spec")
         else:
             diff = diff_of(job, {QUEUE_LABEL: current}, {QUEUE_LABEL: name}, "metadata.labels")
@@ -90,15 +90,15 @@ def propose_other_queues(evidence: AdmissionEvidence) -> Iterator[QueueingChange
 
 
 def _job_name(evidence: AdmissionEvidence) -> str:
-    return f"{evidence.queued.owner.kind} {evidence.queued.owner.name}"
+    return f"{evidence.queued_job.owner.kind} {evidence.queued_job.owner.name}"
 
 
 def _queue_command(evidence: AdmissionEvidence, queue_name: str) -> CommandLine:
     """Return the command that puts the job in another LocalQueue; empty if there is none."""
-    queued = evidence.queued
+    queued = evidence.queued_job
     owner = queued.owner
     label_arguments = "-n", owner.namespace, f"{QUEUE_LABEL}={queue_name}", "--overwrite"
-    is_labelled = queued.item and QUEUE_LABEL in queued.item.metadata.labels
+    is_labelled = queued.owner_object and QUEUE_LABEL in queued.owner_object.metadata.labels
     if queued.integration.has_fixed_queue and is_labelled:
         # For such a kind, Kueue's webhook refuses another queue once a pod runs.
         pods = (pod for job in evidence.kueue.index.by_owner[owner] for pod in job.pods)
@@ -133,7 +133,7 @@ def propose_fewer_pods(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     )
     if not (pod_set and pod_set.count > 1 and has_some_quota):
         return
-    if not evidence.queued.integration.has_fixed_size:
+    if not evidence.queued_job.integration.has_fixed_size:
         yield _pod_count_change(evidence, pod_set.name, (_PodCount(pod_set.count, 1),))
 
 
@@ -155,8 +155,8 @@ def _pod_count_change(
 
     # In a LeaderWorkerSet, the size of a group includes the leader, which is another pod set.
     other_pods = sum(pod_set.count for pod_set in pod_sets if pod_set.name != name)
-    leaders = other_pods if evidence.queued.integration.admits_each_group else 0
-    owner = evidence.queued.owner
+    leaders = other_pods if evidence.queued_job.integration.admits_each_group else 0
+    owner = evidence.queued_job.owner
     diffs, notes = pod_count_diffs(owner, name, old_count + leaders, new_count + leaders)
 
     new_pod_sets = tuple(
@@ -167,17 +167,17 @@ def _pod_count_change(
     return replace(
         change,
         notes=(*change.notes, *notes),
-        amounts=counts,
+        amount_edits=counts,
         with_amounts=partial(_pod_count_change, evidence, name),
     )
 
 
 def propose_other_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield changes that let the pods use a flavor: tolerations, or a shorter nodeSelector."""
-    job = evidence.queued.item
+    job = evidence.queued_job.owner_object
     pod_sets = evidence.workload.spec.pod_sets
     # A misfit is a reason why the pod set that waits cannot use a flavor.
-    misfits = evidence.stuck_pod_set.misfits if evidence.stuck_pod_set else ()
+    misfits = evidence.stuck_pod_set.flavor_rejections if evidence.stuck_pod_set else ()
     tainted = [misfit.flavor for misfit in misfits if isinstance(misfit, FlavorTaint)]
     excluded = [misfit.flavor for misfit in misfits if isinstance(misfit, FlavorLabels)]
     # The nodeSelector is given up only if no amount of free quota would admit the Workload.

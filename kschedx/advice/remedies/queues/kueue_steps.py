@@ -79,7 +79,9 @@ def admission_steps(
         case AdmittedButSuspended():
             yield check_controller()
         case EvictsOthers():
-            yield advise_waiting(f"Wait, and tell the owner of {evidence.names(diagnosis.victims)}")
+            yield advise_waiting(
+                f"Wait, and tell the owner of {evidence.describe_workloads(diagnosis.victims)}"
+            )
         case AdmissionCheckOpen():
             yield from _steps_for_open_check(diagnosis, evidence)
         case AdmissibleNow():
@@ -122,18 +124,18 @@ def _step_for_missing_workload(evidence: AdmissionEvidence) -> ManualStep:
         case Prerequisite.PODS:
             step = ManualStep(action, remedy=RemedyKind.CREATE_MISSING).with_check(events_check)
         case Prerequisite.PRIORITY_CLASS:
-            class_name = evidence.queued.metadata.labels[PRIORITY_LABEL]
+            class_name = evidence.queued_job.metadata.labels[PRIORITY_LABEL]
             diff = new_object_diff("WorkloadPriorityClass", class_name, {"value": "PRIORITY"}, "")
             step = ManualStep(action, diff=diff, remedy=RemedyKind.CREATE_MISSING)
             step = step.with_check(events_check)
         case Prerequisite.FRAMEWORK:
-            added_line = f"+ - {evidence.queued.integration.framework}"
+            added_line = f"+ - {evidence.queued_job.integration.framework}"
             diff = Diff(KUEUE_SETTINGS, "integrations.frameworks", (added_line,))
             step = ManualStep(action, diff=diff, remedy=RemedyKind.CORRECT_VALUE)
             step = step.with_check(settings_check)
         case _:
             return check_controller()
-    return replace(step, result="Kueue makes the Workload, and puts it in its queue")
+    return replace(step, expected_result="Kueue makes the Workload, and puts it in its queue")
 
 
 def _steps_for_inactive_queue(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
@@ -160,8 +162,8 @@ def _steps_for_invalid_requests(
 ) -> Iterator[ManualStep]:
     yield ManualStep(
         f"Recreate it with valid amounts of {join_few_names(diagnosis.resources)}",
-        result="Kueue accepts its requests",
-        confirm=kubectl("describe", "limitranges", "-n", evidence.namespace),
+        expected_result="Kueue accepts its requests",
+        confirm_command=kubectl("describe", "limitranges", "-n", evidence.namespace),
         look_for="Min and Max",
         diff=diff_of(
             "Its pod template",
@@ -178,16 +180,18 @@ def _steps_for_excluded_flavor(
 ) -> Iterator[ManualStep]:
     """Yield at most one step, which widens the pods' node affinity to a flavor that it excludes."""
     specs = {pod_set.name: pod_set.template.spec for pod_set in evidence.workload.spec.pod_sets}
-    owner = evidence.queued.owner
+    owner = evidence.queued_job.owner
     # A misfit is a reason why the pod set that waits cannot use a flavor.
-    misfits = evidence.stuck_pod_set.misfits if evidence.stuck_pod_set else ()
+    misfits = evidence.stuck_pod_set.flavor_rejections if evidence.stuck_pod_set else ()
     pods = f"pod set {diagnosis.pod_set}" if len(specs) > 1 else f"{owner.kind} {owner.name}"
     for name in (misfit.flavor for misfit in misfits if isinstance(misfit, FlavorLabels)):
         labels = evidence.snapshot.all(ResourceFlavor)[name].spec.node_labels
         if diff := affinity_diff(pods, specs[diagnosis.pod_set], labels):
             action = f"Recreate it with a node affinity that matches flavor {name}"
             result = "its affinity no longer excludes that flavor"
-            yield ManualStep(action, result=result, remedy=RemedyKind.RELAX_RULE, diff=diff)
+            yield ManualStep(
+                action, expected_result=result, remedy=RemedyKind.RELAX_RULE, diff=diff
+            )
             return
 
 
@@ -208,11 +212,13 @@ def _steps_for_open_check(
 
 def _steps_if_admissible(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
     """Yield the advice for a Workload that the queue can admit right now."""
-    if evidence.fit and evidence.fit.is_blocked:  # Its pods would get quota, but no nodes.
+    if (
+        evidence.node_fit and evidence.node_fit.is_blocked
+    ):  # Its pods would get quota, but no nodes.
         action = "Add nodes for its flavor, or make room on those that exist"
         yield ManualStep(
             action,
-            result="its pods get nodes once it is admitted",
+            expected_result="its pods get nodes once it is admitted",
             remedy=RemedyKind.ADD_MACHINES,
         ).with_check(
             checks.get(
@@ -220,7 +226,7 @@ def _steps_if_admissible(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
             )
         )
     # The Workload exists in the cluster, so Kueue should have admitted it.
-    if evidence.is_real:
+    if evidence.exists_in_real_cluster:
         yield check_controller()
 
 
@@ -243,19 +249,25 @@ def _steps_for_blocking_head(
     diagnosis: BehindTheHead, evidence: AdmissionEvidence
 ) -> Iterator[ManualStep]:
     """Yield the advice to examine the Workload at the head of the queue, which blocks this one."""
-    command = kschedx("why", evidence.kueue.index.by_key[diagnosis.head].target)
-    action = f"See what would help {evidence.name(diagnosis.head)}"
-    yield ManualStep(action, confirm=command, changes=False, remedy=RemedyKind.ADD_MACHINES)
+    command = kschedx("why", evidence.kueue.index.by_key[diagnosis.head].why_argument)
+    action = f"See what would help {evidence.describe_workload(diagnosis.head)}"
+    yield ManualStep(
+        action, confirm_command=command, makes_change=False, remedy=RemedyKind.ADD_MACHINES
+    )
 
 
 def _steps_for_used_quota(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
     """Yield the advice to wait for the other job that holds the most of the scarce quota."""
-    for key in evidence.holders(evidence.shortfalls[0]):
-        if evidence.evidence_about(key).queued.owner != evidence.queued.owner:
-            action = f"Wait for {evidence.name(key)}, and ask its owner when it ends"
+    for key in evidence.quota_holder_keys(evidence.shortfalls[0]):
+        if evidence.evidence_about(key).queued_job.owner != evidence.queued_job.owner:
+            action = f"Wait for {evidence.describe_workload(key)}, and ask its owner when it ends"
             result = "its quota then goes to the workloads that wait"
             yield ManualStep(
-                action, result=result, changes=False, remedy=RemedyKind.WAIT, is_guess=True
+                action,
+                expected_result=result,
+                makes_change=False,
+                remedy=RemedyKind.WAIT,
+                is_guess=True,
             )
             return
 
@@ -266,14 +278,16 @@ def _creation_step(kind: str, names: Sequence[str], result: str) -> ManualStep:
     ask = Row(Label.ASK, ADMINISTRATOR)
     diff = new_object_diff(kind, names[0], _NEW_SPECS[kind])
     return ManualStep(
-        action, (ask,), result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
+        action, (ask,), expected_result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
     ).with_check(checks.get(f"{kind.lower()}.kueue.x-k8s.io", "-o", "yaml", look_for="one to copy"))
 
 
 def _kubectl_step(action: str, *arguments: str, look_for: str = "") -> ManualStep:
     """Return advice that only reads, with the arguments of its kubectl command."""
     confirm = kubectl(*arguments)
-    return ManualStep(action, confirm=confirm, look_for=look_for, changes=False, is_guess=True)
+    return ManualStep(
+        action, confirm_command=confirm, look_for=look_for, makes_change=False, is_guess=True
+    )
 
 
 def check_controller() -> ManualStep:

@@ -110,7 +110,7 @@ class GroupSolver(Solver[ProposedEdits]):
             return helps(edits) and outcome_with(edits).reaches_goal
 
         # `fit_amounts` may raise the amounts in the edits by what this many more pods need.
-        unplaced = max(self.group.min_member, len(self.group.members)) - self.group.placed
+        unplaced = max(self.group.min_member, len(self.group.members)) - self.group.placed_count
         more_pods = max(unplaced, _MAX_NODES - 1)
         edits = fit_amounts(proposed.edits, starts_all, more_pods) or fit_amounts(
             proposed.edits, helps, more_pods
@@ -122,13 +122,13 @@ class GroupSolver(Solver[ProposedEdits]):
         drawbacks = tuple(group_prices(edits[0], losers))
         fix = Fix(
             edits,
-            veto=forbidden_reason(edits, self.pending_pod(), self.cluster),
+            reason_to_avoid=forbidden_reason(edits, self.pending_pod(), self.cluster),
         ).with_price(drawbacks=drawbacks, displaced_count=len(losers.waiting) + len(losers.evicted))
         # A toleration that has a drawback sends the pods to nodes that are meant for others.
         if AddToleration in map(type, edits) and any(
             prices_of(edits, self.pending_pod(), self.cluster)
         ):
-            fix = replace(fix, stated_kind=RemedyKind.BORROW_NODES)
+            fix = replace(fix, remedy_kind_override=RemedyKind.BORROW_NODES)
         harm_rows = (Row(Label.HARM, drawback) for drawback in drawbacks)
         return fix.with_outcome(outcome_with(edits)).with_rows(*harm_rows)
 
@@ -143,7 +143,7 @@ class GroupSolver(Solver[ProposedEdits]):
             for name in closest_names(group.queue, queues, 1):
                 yield (ChangeQueue(group.key, name),)
             return
-        for cause in (*group.not_admitted, *group.waits, *self._member_causes()):
+        for cause in (*group.not_admitted_causes, *group.waiting_causes, *self._member_causes()):
             yield self._queue_edits(cause, queue)
         single_edits = chain(
             self._placement_edits(),
@@ -202,12 +202,12 @@ class GroupSolver(Solver[ProposedEdits]):
         for member in self.group.members:
             for name, trace in member.traces.items():
                 # An empty copy helps against anti-affinity, and against causes that have an amount.
-                amounts = [cause.short_by() for cause in trace.causes]
+                amounts = [cause.missing_amount() for cause in trace.causes]
                 is_anti_affinity = all(
                     isinstance(cause, PodAntiAffinityConflict | RepelledByPod)
                     for cause in trace.causes
                 )
-                # `short_by` is None for a cause without an amount, such as a taint.
+                # `missing_amount` is None for a cause without an amount, such as a taint.
                 if amounts and (is_anti_affinity or None not in amounts):
                     shortfall_by_node.setdefault(name, sum(amount or 0 for amount in amounts))
         if not shortfall_by_node:
@@ -225,7 +225,7 @@ class GroupSolver(Solver[ProposedEdits]):
         the queue is short of a resource.
         """
         scarce: set[str] = set()
-        for cause in (*self.group.not_admitted, *self._member_causes()):
+        for cause in (*self.group.not_admitted_causes, *self._member_causes()):
             if isinstance(cause, _CAPACITY_CAUSES):
                 scarce.update(shortage.resource for shortage in cause.shortages)
         nodes = self.cluster.nodes.values()
@@ -237,7 +237,7 @@ class GroupSolver(Solver[ProposedEdits]):
 
     def _min_member_edits(self) -> Iterator[Edit]:
         """Yield a cut of `minMember` to the pods that fit. `fit_amounts` may raise it again."""
-        if (count := max(self.group.placed, 1)) < self.group.min_member:
+        if (count := max(self.group.placed_count, 1)) < self.group.min_member:
             yield LowerMinMember(self.group.key, self.group.min_member, count)
 
     def _suspension_edits(self) -> Iterator[Edit]:
@@ -345,7 +345,7 @@ class GroupSolver(Solver[ProposedEdits]):
     def _run_session(self, cluster: ClusterView) -> Batch:
         stop_if_out_of_work()
         self.sessions += 1
-        return self.scheduler.batch(cluster)
+        return self.scheduler.run_batch_session(cluster)
 
     def _with_created_pods(self, cluster: ClusterView) -> ClusterView | None:
         """Return the cluster with the group admitted and its pods created; None without a job."""

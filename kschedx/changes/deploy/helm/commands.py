@@ -99,7 +99,7 @@ class HelmCommand(ChangingCommand, kw_only=True):
     """A function that reads a release from the live cluster, or returns None for a snapshot."""
 
     def parts(self, progress: ScriptProgress) -> Iterator[Command]:
-        namespace = self.call.text("namespace") or progress.server().snapshot.context_namespace
+        namespace = self.call.flag_text("namespace") or progress.server().snapshot.context_namespace
         action = _Action(self, ReleaseName(namespace or DEFAULT_NAMESPACE, self.release), progress)
         try:
             yield action.report()
@@ -287,7 +287,7 @@ class _Action(Record, dict=True):
     @property
     def _waits(self) -> bool:
         """Whether Helm waits for the release's objects, which --atomic implies."""
-        wait = self.command.call.text("wait", "false")
+        wait = self.command.call.flag_text("wait", "false")
         return self._undoes_failure or wait not in ("false", "hookOnly")
 
     def _render(self, base: ReleaseRevision | None) -> Generator[Command, None, ReleaseRevision]:
@@ -300,7 +300,7 @@ class _Action(Record, dict=True):
         upgrade = Upgrade(line, self.release, renderer, number, base, server.release, good_numbers)
         yield RenderingPhase(**self._part_fields(), request=Request(), upgrade=upgrade)
         try:
-            new = renderer.revision(self.release, number, base, server.release)
+            new = renderer.render_revision(self.release, number, base, server.release)
         except UnknownKindError as error:
             if server.written:  # an earlier command may have installed the kind's definition
                 raise UndecidedError(
@@ -327,7 +327,9 @@ class _Action(Record, dict=True):
         if self.command.renderer.workstation.has_helm_3:
             return False
         by_default = revision.is_server_side if revision else True
-        return {"true": True, "false": False}.get(self.command.call.text("server-side"), by_default)
+        return {"true": True, "false": False}.get(
+            self.command.call.flag_text("server-side"), by_default
+        )
 
     def _ensure_namespace(self) -> Iterator[Command]:
         """Create the release's namespace if it is missing, or refuse without --create-namespace."""
@@ -448,8 +450,8 @@ class _Action(Record, dict=True):
             if name.kind not in CONFIG_KINDS or name in installed:
                 continue
             may_be_left = HELM_KEEP.key in metadata_of(named.manifest).metadata.annotations
-            was_read = server.snapshot.read_keys.get(name.parts) is not None
-            if not (may_be_left or was_read or server.is_known_to_exist(*name.parts)):
+            was_read = server.snapshot.config_data_keys.get(name.as_tuple) is not None
+            if not (may_be_left or was_read or server.is_known_to_exist(*name.as_tuple)):
                 absent.append(name)
         return absent
 
@@ -461,7 +463,7 @@ class _Action(Record, dict=True):
         `keep` has the objects of the new revision, and is None in an uninstall.
         """
         snapshot = self.progress.server().snapshot
-        cascade = self.command.call.text("cascade")
+        cascade = self.command.call.flag_text("cascade")
         if revision.content is not None:
             objects = revision.content.objects
         else:
@@ -494,7 +496,7 @@ class _Action(Record, dict=True):
                 waits=waits,
                 is_pruning=bool(keep),
                 timeout=self.command.timeout,
-                orphans=cascade == "orphan",
+                orphans_dependents=cascade == "orphan",
                 in_foreground=cascade == "foreground",
             )
 
@@ -507,7 +509,9 @@ class _Action(Record, dict=True):
             if isinstance(item, Rollable) and item.replaces_pods and not item.paused:
                 workloads.append(named)
         command = self.command
-        is_legacy = command.call.text("wait") == "legacy" or command.renderer.workstation.has_helm_3
+        is_legacy = (
+            command.call.flag_text("wait") == "legacy" or command.renderer.workstation.has_helm_3
+        )
         condition = "mostly-rolled-out" if is_legacy else "rollout"
         wait = WaitFor(
             **self._part_fields(*workloads), condition=condition, timeout=command.timeout

@@ -47,7 +47,9 @@ class HelmReader:
         """Return the commands of a line. Raises UnreadableError."""
         call = parse_helm(line.words[1:])
         return Script(
-            tuple(self._commands(call, line)), call.text("kube-context"), call.text("kubeconfig")
+            tuple(self._commands(call, line)),
+            call.flag_text("kube-context"),
+            call.flag_text("kubeconfig"),
         )
 
     def _commands(self, call: KubectlCall, line: Line) -> Iterator[Command]:
@@ -58,12 +60,12 @@ class HelmReader:
             case "rollback", [_, revision] if not re.fullmatch("[0-9]{1,9}", revision):
                 raise UnreadableError("the revision must be a number")
         if call.verb not in CHANGING_VERBS:
-            yield Command(**common_fields, without_effect="it changes nothing in the cluster")
-        elif call.text("dry-run", "none") not in ("none", "false"):
-            yield Command(**common_fields, without_effect="it is a dry run")
+            yield Command(**common_fields, no_effect_reason="it changes nothing in the cluster")
+        elif call.flag_text("dry-run", "none") not in ("none", "false"):
+            yield Command(**common_fields, no_effect_reason="it is a dry run")
         else:
             self._refuse_variables(call)
-            timeout = parse_seconds(call.text("timeout", _DEFAULT_TIMEOUT), "--timeout")
+            timeout = parse_seconds(call.flag_text("timeout", _DEFAULT_TIMEOUT), "--timeout")
             renderer = self._renderer(line.words, line.stdin)
             # Only `helm uninstall` takes several releases.
             releases = call.arguments if call.verb == "uninstall" else call.arguments[:1]
@@ -80,7 +82,7 @@ class HelmReader:
     def _refuse_variables(self, call: KubectlCall) -> None:
         """Raise UnreadableError if the environment would lead the real helm to another release."""
         for variable, flag in _FLAG_OF_VARIABLE.items():
-            if self._workstation.has_variable(variable) and not call.text(flag):
+            if self._workstation.has_variable(variable) and not call.flag_text(flag):
                 raise UnreadableError(
                     f"kschedx does not follow ${variable}", f"add --{flag} to the command"
                 )

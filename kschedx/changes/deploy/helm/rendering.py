@@ -91,7 +91,7 @@ class ChartRenderer(Record, dict=True):
             self._variants[key] = replace(self, call=with_flags(self.call, key))
         return self._variants[key]
 
-    def revision(
+    def render_revision(
         self, release: ReleaseName, number: int, base: ReleaseRevision | None, server: Release
     ) -> RenderedRevision:
         """Return the revision with this number, rendered.
@@ -138,7 +138,8 @@ class ChartRenderer(Record, dict=True):
     def _stated_keys(self) -> set[str]:
         """The top-level keys of the command's own values. A few other words may be among them."""
         in_files = (
-            first_mapping(file, file.origin or "values") for file in self._stated_values.files
+            first_mapping(file, file.repository_path or "values")
+            for file in self._stated_values.files
         )
         return set(_TOP_KEY.findall(" ".join(self._stated_values.options))).union(*in_files)
 
@@ -210,9 +211,9 @@ class ChartRenderer(Record, dict=True):
             name=Name(CHART, release.namespace, release.name),
             source=Source(str(release)),
             chart=_with_revision(chart, number),
-            release=release.name,
+            release_name=release.name,
             namespace=release.namespace,
-            server=server,
+            kube_version=server,
             checks_schema=not self.call.is_set("skip-schema-validation"),
             cluster_options=self._lookup_options if _calls_lookup(chart) else (),
         )
@@ -315,9 +316,9 @@ def _calls_lookup(chart: Chart) -> bool:
 def _with_values(build: HelmBuild, values: ValueSources, base: ReleaseRevision | None) -> HelmBuild:
     return replace(
         build,
-        values=values.files,
+        values_files=values.files,
         options=(*values.options, *_upgrade_options(base)),
-        has_defaults=values.has_defaults,
+        uses_default_values=values.has_defaults,
         reused_values=values.reused_json,
         secrets=frozenset(values.secrets()),
     )

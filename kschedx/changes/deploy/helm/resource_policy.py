@@ -35,7 +35,7 @@ def is_kept_by_policy(
     """
     stored = stored_object(named, name, snapshot)
     manifest = metadata_of(named.manifest)
-    options = ObjectOptions(snapshot, stored, manifest, last=manifest)
+    options = ObjectOptions(snapshot, stored, manifest, last_applied=manifest)
     if not is_uninstall:
         return options.has(HELM_KEEP)
     if named.manifest:
@@ -45,7 +45,7 @@ def is_kept_by_policy(
     # comes from the chart, and was not added by somebody else.
     if stored is None or not options.is_on_live_object(HELM_KEEP_AT_UNINSTALL):
         return False
-    return _has_helm_set_policy(progress.server().initial.original(stored))
+    return _has_helm_set_policy(progress.server().initial.original_document(stored))
 
 
 def _has_helm_set_policy(document: dict[str, Any] | None) -> bool | None:
@@ -53,6 +53,6 @@ def _has_helm_set_policy(document: dict[str, Any] | None) -> bool | None:
     fields_of_managers = fields_by_manager(document or {})
     if not fields_of_managers:
         return None
-    helm_fields = fields_of_managers.get(HELM.manager, {})
+    helm_fields = fields_of_managers.get(HELM.field_manager, {})
     annotations = helm_fields.get("f:metadata", {}).get("f:annotations", {})
     return f"f:{HELM_KEEP.key}" in annotations

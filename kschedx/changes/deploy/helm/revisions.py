@@ -59,7 +59,7 @@ class RevisionContent(Record, dict=True):
         """The objects that are not hooks, with the label and the annotations that Helm adds."""
         objects: dict[ObjectName, RequestedObject] = {}
         for document in self.documents:
-            if HELM_HOOKS.events(metadata_of(document)):
+            if HELM_HOOKS.trigger_events(metadata_of(document)):
                 continue
             for named in objects_in_document(self._with_helm_metadata(document)):
                 objects[self.name_of(named)] = named
@@ -82,10 +82,11 @@ class RevisionContent(Record, dict=True):
         """Return the hooks of an event such as "pre-upgrade", in the order that Helm runs them."""
         hooks: list[RequestedObject] = []
         for document in self.documents:
-            if event in HELM_HOOKS.events(metadata_of(document)):
+            if event in HELM_HOOKS.trigger_events(metadata_of(document)):
                 hooks.extend(objects_in_document(document))
         return sorted(
-            hooks, key=lambda hook: (HELM_HOOKS.order(metadata_of(hook.manifest)), hook.name)
+            hooks,
+            key=lambda hook: (HELM_HOOKS.weight_or_wave(metadata_of(hook.manifest)), hook.name),
         )
 
     def _with_helm_metadata(self, document: dict[str, Any]) -> dict[str, Any]:

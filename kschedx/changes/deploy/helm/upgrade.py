@@ -64,7 +64,7 @@ class Upgrade(Record, dict=True):
         """Return the objects and hooks as rendered with these further arguments; empty on error."""
         with suppress(*_RENDERING_ERRORS):
             renderer = self.renderer.with_arguments(arguments)
-            return renderer.revision(
+            return renderer.render_revision(
                 self.release, self.number, self.base, self.server
             ).content.all_manifests
         return {}
@@ -80,7 +80,7 @@ class Upgrade(Record, dict=True):
     def values(self) -> dict[str, Any]:
         """The command's values over the chart's defaults, or only `given_values` on an error."""
         with suppress(*_RENDERING_ERRORS):
-            new = self.renderer.revision(self.release, self.number, self.base, self.server)
+            new = self.renderer.render_revision(self.release, self.number, self.base, self.server)
             return new.values(with_defaults=True)
         return self.given_values
 

@@ -51,7 +51,7 @@ class ValueSources(Record):
             yield assignments.partition("=")[2]  # one value, which may contain commas
             yield from (part.split("=", 1)[-1] for part in assignments.split(","))
             yield from re.findall(r'"([^"]*)"', assignments)  # the strings of --set-json
-        layers = (first_mapping(file, file.origin or "values") for file in self.files)
+        layers = (first_mapping(file, file.repository_path or "values") for file in self.files)
         for leaf in leaves([json.loads(self.reused_json or b"null"), *layers]):
             if not isinstance(leaf, bool | None):
                 yield str(leaf)
@@ -93,7 +93,9 @@ def values_as_parsed_by_helm(
     if with_chart:
         chart = replace(build.chart, files={**build.chart.files, **_PRINTING_TEMPLATE})
     else:
-        chart = replace(build.chart, files={**_EMPTY_CHART, **_PRINTING_TEMPLATE}, missing=())
+        chart = replace(
+            build.chart, files={**_EMPTY_CHART, **_PRINTING_TEMPLATE}, missing_dependencies=()
+        )
     build = replace(build, chart=chart, checks_schema=False)
     documents = (item.value for item in build.with_files().render(downloads))
     printed = next(document for document in documents if document.get("kind") == _PRINTED_KIND)

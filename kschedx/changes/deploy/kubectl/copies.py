@@ -47,7 +47,7 @@ class PatchedCopy(Record):
     def sample(self) -> str:
         """Return a manifest with only the object's name, with which the next command is parsed."""
         selection = self.query.selection
-        named = selection.named[0]
+        named = selection.requested_objects[0]
         kind = require_simulated_kind(named)
         metadata = {"name": named.name}
         if kind.namespaced and selection.namespace:
@@ -60,7 +60,7 @@ class PatchedCopy(Record):
         Raises RefusedError if kubectl fails, and UnreadableError if a patch needs a field that the
         input lacks.
         """
-        (item,) = self.query.find(self.query.selection.named[0], server.snapshot)
+        (item,) = self.query.find(self.query.selection.requested_objects[0], server.snapshot)
         try:
             if self.is_last_applied:
                 document = copy.deepcopy(last_applied_manifest(item, server))
@@ -75,7 +75,7 @@ class PatchedCopy(Record):
         stored = server.document(item)
         # Every stored container has an image, so its absence shows that the input was cut down.
         has_images = all(container.get("image") for container in containers_in(stored))
-        is_complete = has_images and server.knowledge_of(item) is Knowledge.WHOLE
+        is_complete = has_images and server.known_fields_of(item) is Knowledge.WHOLE
         if pod_spec_in(stored) and not is_complete:
             document = as_partial_copy(item, stored, document, server.snapshot)
         return json.dumps(document)
@@ -86,18 +86,18 @@ def parse_copy(get: Sequence[str], patches: Sequence[Sequence[str]]) -> PatchedC
     is_last_applied = " ".join(leading_arguments(get)) == VIEW_LAST_APPLIED
     call = _printing_call(get, VIEW_LAST_APPLIED if is_last_applied else "get", _GET_FLAGS)
     selection = parse_selection(call, call.arguments, (), needs_all=False)
-    if len(selection.named) != 1 or not selection.named[0].name:
+    if len(selection.requested_objects) != 1 or not selection.requested_objects[0].name:
         raise UnreadableError("a pipe into kubectl is read only for one object, by its name", _FORM)
-    require_simulated_kind(selection.named[0])
+    require_simulated_kind(selection.requested_objects[0])
     local_patches = tuple(map(_parse_local_patch, patches))
     return PatchedCopy(Query(selection, path=None), local_patches, is_last_applied)
 
 
 def _parse_local_patch(arguments: Sequence[str]) -> edits.Edit:
     call = _printing_call(arguments, "patch", _PATCH_FLAGS)
-    if call.arguments or not call.is_set("local") or call.text("filename") != "-":
+    if call.arguments or not call.is_set("local") or call.flag_text("filename") != "-":
         raise UnreadableError("kubectl patch is read within a pipe only with --local -f -", _FORM)
-    bodies = (document.value for document in parse_yaml(call.text("patch"), "the patch"))
+    bodies = (document.value for document in parse_yaml(call.flag_text("patch"), "the patch"))
     edit, _ = edits.patch(call, next(bodies, None))
     return edit
 
@@ -108,6 +108,6 @@ def _printing_call(arguments: Sequence[str], verb: str, known_flags: str) -> Kub
     words = flags.pop("", ())  # the words that are not flags, which begin with the verb
     verb_length = len(verb.split())
     call = KubectlCall(verb, words[verb_length:], flags)
-    if " ".join(words[:verb_length]) != verb or call.text("output") not in ("json", "yaml"):
+    if " ".join(words[:verb_length]) != verb or call.flag_text("output") not in ("json", "yaml"):
         raise UnreadableError("kschedx cannot read this pipe", _FORM)
     return call

@@ -89,8 +89,8 @@ def parse_autoscale(call: KubectlCall) -> Derive:
 
     Its metrics are left out, because the load is not simulated.
     """
-    min_replicas = call.number("min", -1)
-    max_replicas = call.number("max", -1)
+    min_replicas = call.flag_number("min", -1)
+    max_replicas = call.flag_number("max", -1)
     if max_replicas < max(min_replicas, 1):
         raise UnreadableError("kubectl autoscale needs --max with at least 1 and at least --min")
 
@@ -107,7 +107,7 @@ def parse_autoscale(call: KubectlCall) -> Derive:
             "minReplicas": max(min_replicas, 1),
             "maxReplicas": max_replicas,
         }
-        metadata = {"name": call.text("name", item.name)}
+        metadata = {"name": call.flag_text("name", item.name)}
         return _manifest("autoscaling/v2", "HorizontalPodAutoscaler", metadata, spec)
 
     return derive
@@ -121,7 +121,7 @@ def parse_expose(call: KubectlCall) -> Derive:
         name = ObjectName.of(item)
         if name.kind not in _SELECTOR_PATH_BY_KIND:
             raise RefusedError(f"{name} cannot be exposed", subject=Objection.WRONG_KIND.of(name))
-        selector = _parse_labels(call.text("selector")) or value_at(
+        selector = _parse_labels(call.flag_text("selector")) or value_at(
             document, _SELECTOR_PATH_BY_KIND[name.kind]
         )
         if not selector or value_at(document, "spec.selector.matchExpressions"):
@@ -131,10 +131,10 @@ def parse_expose(call: KubectlCall) -> Derive:
                 subject=Objection.NO_SELECTOR.of(name),
             )
         ports = _service_ports(call, document)
-        is_headless = call.text("cluster-ip") == "None"
+        is_headless = call.flag_text("cluster-ip") == "None"
         if not ports and not is_headless:
             # A snapshot file omits fields that may have ports.
-            if server.knowledge_of(item) is not Knowledge.WHOLE:
+            if server.known_fields_of(item) is not Knowledge.WHOLE:
                 raise UndecidedError(
                     f"the ports of {name} were not read",
                     DoubtCode.NOT_READ,
@@ -143,16 +143,16 @@ def parse_expose(call: KubectlCall) -> Derive:
             raise RefusedError(
                 f"{name} has no port", "add --port", subject=Objection.NO_PORT.of(name)
             )
-        spec = {"selector": selector, "ports": ports, "type": call.text("type", "ClusterIP")}
+        spec = {"selector": selector, "ports": ports, "type": call.flag_text("type", "ClusterIP")}
         spec |= {
-            field: call.text(flag)
+            field: call.flag_text(flag)
             for flag, field in _SERVICE_FIELD_BY_FLAG.items()
             if flag in call.flags
         }
         if "external-ip" in call.flags:
-            spec["externalIPs"] = [call.text("external-ip")]
-        labels = _parse_labels(call.text("labels")) or dict(item.labels)
-        metadata = {"name": call.text("name", item.name), "labels": labels}
+            spec["externalIPs"] = [call.flag_text("external-ip")]
+        labels = _parse_labels(call.flag_text("labels")) or dict(item.labels)
+        metadata = {"name": call.flag_text("name", item.name), "labels": labels}
         return _manifest("v1", "Service", metadata, spec)
 
     return derive
@@ -164,8 +164,10 @@ def _service_ports(call: KubectlCall, document: Value) -> list[Value]:
     declared = [port for container in containers for port in container.get("ports") or ()]
     declared += value_at(document, "spec.ports") or ()  # if the exposed object is a Service
     numbers = [port.get("containerPort") or port.get("port") for port in declared]
-    numbers = [call.number("port", 0)] if "port" in call.flags else list(dict.fromkeys(numbers))
-    target_port: Any = call.text("target-port")  # a number, or the name of a container's port
+    numbers = (
+        [call.flag_number("port", 0)] if "port" in call.flags else list(dict.fromkeys(numbers))
+    )
+    target_port: Any = call.flag_text("target-port")  # a number, or the name of a container's port
     if re.fullmatch("[0-9]{1,10}", target_port):
         target_port = int(target_port)
     return [
@@ -173,7 +175,7 @@ def _service_ports(call: KubectlCall, document: Value) -> list[Value]:
             # Ports need names only if there are several.
             "name": f"port-{position}" if len(numbers) > 1 else "",
             "port": number,
-            "protocol": call.text("protocol", "TCP"),
+            "protocol": call.flag_text("protocol", "TCP"),
             "targetPort": target_port or number,
         }
         for position, number in enumerate(numbers, 1)

@@ -97,8 +97,8 @@ def _parse_assignments(pairs: Sequence[str]) -> dict[str, str | None]:
 
 def scale(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl scale`."""
-    replicas = call.number("replicas", -1)
-    expected = call.number("current-replicas", -1)  # -1 means that any number will do
+    replicas = call.flag_number("replicas", -1)
+    expected = call.flag_number("current-replicas", -1)  # -1 means that any number will do
     if replicas < 0:
         raise UnreadableError("kubectl scale needs --replicas with a number of at least 0")
 
@@ -232,14 +232,14 @@ def _refers_to(stated: Value, stored: Value) -> bool:
 
 def patch(call: KubectlCall, body: Any) -> ParsedEdit:
     """Read `kubectl patch`, whose parsed patch is `body`."""
-    patch_type = call.text("type", "strategic").lower()
+    patch_type = call.flag_text("type", "strategic").lower()
     if patch_type not in _PATCH_TYPES:
         raise UnreadableError("--type has an unknown value")
     if not isinstance(body, list if patch_type == "json" else dict):
         raise UnreadableError("a patch must be an object, or with --type=json a list")
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        if patch_type == "strategic" and BY_TYPE[type(item)].custom:
+        if patch_type == "strategic" and BY_TYPE[type(item)].is_custom:
             raise _refusal(
                 item,
                 "takes no strategic patch",
@@ -254,7 +254,7 @@ def patch(call: KubectlCall, body: Any) -> ParsedEdit:
             return _merge_into(body, document)
         except PatchError as error:
             # The real object may have the field, if it is one that the input leaves out.
-            is_whole = server.knowledge_of(item) is Knowledge.WHOLE
+            is_whole = server.known_fields_of(item) is Knowledge.WHOLE
             if not (is_whole or type_has_field(type(item), error.pointer)):
                 why = f"{error.pointer} of {ObjectName.of(item)} was not read"
                 raise UndecidedError(
@@ -304,7 +304,7 @@ def set_image(call: KubectlCall) -> ParsedEdit:
 
 def amounts_in(call: KubectlCall, flag: str) -> dict[str, str]:
     """Parse a flag such as --requests=cpu=2,memory=4Gi; empty if the command lacks it."""
-    text = call.text(flag)
+    text = call.flag_text(flag)
     if not text:
         return {}
     pairs = (part.partition("=") for part in text.split(","))
@@ -324,7 +324,7 @@ def set_resources(call: KubectlCall) -> ParsedEdit:
         raise UnreadableError("kubectl set resources needs --requests or --limits")
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        for container in _matching_containers(document, item, call.text("containers", "*")):
+        for container in _matching_containers(document, item, call.flag_text("containers", "*")):
             container["resources"] = _merge_into(resources, container["resources"])
         return document
 
@@ -338,13 +338,13 @@ def set_env(call: KubectlCall) -> ParsedEdit:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         # A snapshot file has no variables, so it is not known whether a removal changes anything.
-        if None in values.values() and server.knowledge_of(item) is not Knowledge.WHOLE:
+        if None in values.values() and server.known_fields_of(item) is not Knowledge.WHOLE:
             raise UndecidedError(
                 f"the variables of {ObjectName.of(item)} were not read",
                 DoubtCode.NOT_READ,
                 subject=Uncertainty.UNREAD_FIELD.of(ObjectName.of(item), "env"),
             )
-        for container in _matching_containers(document, item, call.text("containers", "*")):
+        for container in _matching_containers(document, item, call.flag_text("containers", "*")):
             container["env"] = _with_variables(container.get("env") or (), values)
         return document
 
@@ -420,7 +420,7 @@ def pause(call: KubectlCall) -> ParsedEdit:
 
 def undo(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl rollout undo`."""
-    requested = call.number("to-revision", 0)
+    requested = call.flag_number("to-revision", 0)
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         workload = _require_rollout_support(item, call.verb)

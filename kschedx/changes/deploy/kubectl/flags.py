@@ -143,20 +143,20 @@ class KubectlCall(Record):
         """The command without its arguments, such as "kubectl set image"."""
         return kubectl(*self.verb.split())
 
-    def text(self, name: str, default: str = "") -> str:
+    def flag_text(self, name: str, default: str = "") -> str:
         """Return the value of a flag. If the flag is repeated, the last value counts."""
         return self.flags.get(name, (default,))[-1]
 
     def is_set(self, name: str, *, default: bool = False) -> bool:
         """Return the value of a switch. Raises UnreadableError."""
-        value = _BOOLEANS.get(self.text(name, str(default)).lower())
+        value = _BOOLEANS.get(self.flag_text(name, str(default)).lower())
         if value is None:
             raise UnreadableError(f"--{name} must be true or false")
         return value
 
-    def number(self, name: str, default: int) -> int:
+    def flag_number(self, name: str, default: int) -> int:
         """Return the value of a flag that takes an integer. Raises UnreadableError."""
-        if not _INTEGER.fullmatch(text := self.text(name, str(default))):
+        if not _INTEGER.fullmatch(text := self.flag_text(name, str(default))):
             raise UnreadableError(f"--{name} must be a whole number")
         return int(text)
 

@@ -62,7 +62,7 @@ def printed_manifest(call: KubectlCall) -> Value:
     version = f"{kind.group}/v1".lstrip("/") if isinstance(kind, OtherKind) else kind.api_version
     fields = {key: value for key, value in (named.manifest or {}).items() if value != {}}
     metadata = {**fields.get("metadata", {}), "name": named.name}
-    if namespace := call.text("namespace"):
+    if namespace := call.flag_text("namespace"):
         metadata["namespace"] = namespace
     return {"apiVersion": version, "kind": kind.name, **fields, "metadata": metadata}
 
@@ -112,8 +112,8 @@ def _service(call: KubectlCall) -> RequestedObject:
         "type": _SERVICE_TYPES[type_word],
         "selector": {"app": name},
         "ports": [_service_port(call, pair) for pair in port_pairs if pair],
-        "clusterIP": call.text("clusterip"),
-        "externalName": call.text("external-name"),
+        "clusterIP": call.flag_text("clusterip"),
+        "externalName": call.flag_text("external-name"),
     }
     manifest = {
         "apiVersion": "v1",
@@ -134,7 +134,7 @@ def _service_port(call: KubectlCall, pair: str) -> dict[str, object]:
         "protocol": "TCP",
     }
     if "node-port" in call.flags:
-        fields["nodePort"] = call.number("node-port", 0)
+        fields["nodePort"] = call.flag_number("node-port", 0)
     return fields
 
 
@@ -148,15 +148,15 @@ def _binding(call: KubectlCall, kind: str, name: str) -> Value:
     The role matters, because the API server refuses a later change of `roleRef`.
     """
     group = "rbac.authorization.k8s.io"
-    role_kind = "Role" if call.text("role") else "ClusterRole"
+    role_kind = "Role" if call.flag_text("role") else "ClusterRole"
     role = {"apiGroup": group, "kind": role_kind, "name": _required_flag(call, role_kind.lower())}
     return {"apiVersion": f"{group}/v1", "kind": kind, "metadata": {"name": name}, "roleRef": role}
 
 
 def _required_flag(call: KubectlCall, flag: str) -> str:
-    if not call.text(flag):
+    if not call.flag_text(flag):
         raise UnreadableError(f"{call.name} needs --{flag}")
-    return call.text(flag)
+    return call.flag_text(flag)
 
 
 def _deployment(call: KubectlCall, name: str) -> Value:
@@ -164,10 +164,10 @@ def _deployment(call: KubectlCall, name: str) -> Value:
     images = ",".join(call.flags["image"]).split(",")
     labels = {"app": name}
     containers = [{"name": _container_name(image), "image": image} for image in images]
-    if (port := call.number("port", -1)) >= 0:
+    if (port := call.flag_number("port", -1)) >= 0:
         containers[0] |= {"ports": [{"containerPort": port}]}  # type: ignore[dict-item]
     spec = {
-        "replicas": call.number("replicas", 1),
+        "replicas": call.flag_number("replicas", 1),
         "selector": {"matchLabels": labels},
         "template": {"metadata": {"labels": labels}, "spec": {"containers": containers}},
     }
@@ -189,7 +189,7 @@ def _job(call: KubectlCall, name: str) -> Value:
 
 def _cron_job(call: KubectlCall, name: str) -> Value:
     job = _job(call, name)
-    job["spec"]["template"]["spec"]["restartPolicy"] = call.text("restart", "OnFailure")
+    job["spec"]["template"]["spec"]["restartPolicy"] = call.flag_text("restart", "OnFailure")
     return {"spec": {"schedule": _required_flag(call, "schedule"), "jobTemplate": job}}
 
 
@@ -209,7 +209,7 @@ def _budget(call: KubectlCall, name: str) -> Value:
     flag_by_field = {"minAvailable": "min-available", "maxUnavailable": "max-unavailable"}
     counts = {}
     for field, flag in flag_by_field.items():
-        if text := call.text(flag):
+        if text := call.flag_text(flag):
             counts[field] = _int_or_string(text)
     if len(counts) != 1:
         raise UnreadableError("a budget needs either --min-available or --max-unavailable")
@@ -218,19 +218,19 @@ def _budget(call: KubectlCall, name: str) -> Value:
 
 
 def _priority_class(call: KubectlCall, name: str) -> Value:
-    policy = call.text("preemption-policy", "PreemptLowerPriority")
+    policy = call.flag_text("preemption-policy", "PreemptLowerPriority")
     if policy not in ("PreemptLowerPriority", "Never"):
         raise UnreadableError("--preemption-policy must be PreemptLowerPriority or Never")
     is_default = call.is_set("global-default")
     return {
-        "value": call.number("value", 0),
+        "value": call.flag_number("value", 0),
         "globalDefault": is_default,
         "preemptionPolicy": policy,
     }
 
 
 def _quota(call: KubectlCall, name: str) -> Value:
-    scopes = list(filter(None, call.text("scopes").split(",")))
+    scopes = list(filter(None, call.flag_text("scopes").split(",")))
     return {"spec": {"hard": amounts_in(call, "hard"), "scopes": scopes}}
 
 

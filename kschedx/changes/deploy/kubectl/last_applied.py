@@ -38,14 +38,18 @@ def last_applied_manifest(item: Object, server: Server) -> Value:
     """
     name = ObjectName.of(item)
     known = server.known.version_of(item)
-    owners = server.known.owners(name, known)
+    owners = server.known.field_owners(name, known)
     if manifest := server.known.last_manifest(name, known, KUBECTL, owners):
         return manifest
-    if known.knowledge is Knowledge.WHOLE:
+    if known.known_fields is Knowledge.WHOLE:
         raise RefusedError(
             f"{name} has no last applied manifest", subject=Objection.NO_LAST_APPLIED.of(name)
         )
-    if owners.own is None or owners.server_side is not False or owners.deploy_tool.keeps_releases:
+    if (
+        owners.own is None
+        or owners.server_side is not False
+        or owners.deploy_tool.remembers_releases
+    ):
         problem = f"the input lacks the last applied manifest of {name}"
         raise UndecidedError(problem, DoubtCode.NOT_READ, subject=Uncertainty.LAST_APPLIED.of(name))
     kind = BY_TYPE[type(item)]
@@ -74,8 +78,8 @@ class SetLastApplied(ChangingCommand, kw_only=True):
             request.found_objects.append(item)
             name = ObjectName.of(item)
             earlier = last_applied_manifest(item, server)
-            owners = server.known.owners(name, server.known.version_of(item))
-            if owners.server_side or owners.deploy_tool.keeps_releases:
+            owners = server.known.field_owners(name, server.known.version_of(item))
+            if owners.server_side or owners.deploy_tool.remembers_releases:
                 raise UndecidedError(
                     f"{name} was not last written by a client-side apply",
                     subject=Uncertainty.EARLIER_WRITER.of(name),

@@ -68,7 +68,7 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
             return
         pruned, uncertain_kinds = self._find_pruned(progress.server())
         if pruned:
-            selection = replace(self.selection, named=tuple(pruned))
+            selection = replace(self.selection, requested_objects=tuple(pruned))
             yield DeleteObjects(
                 line=self.line,
                 verb=self.verb,
@@ -90,7 +90,8 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
     def _find_pruned(self, server: ScriptServer) -> tuple[list[RequestedObject], set[str]]:
         """Return the objects that kubectl prunes, and the kinds of which it may prune more."""
         in_files = {
-            self._with_namespace(named, server).object_name for named in self.selection.named
+            self._with_namespace(named, server).object_name
+            for named in self.selection.requested_objects
         }
         # kubectl looks at the namespaces of the applied objects, and at cluster-scoped objects.
         namespaces = {"", *(name.namespace for name in in_files)}
@@ -117,8 +118,8 @@ def _is_read(kind: Kind | OtherKind, server: ScriptServer) -> bool:
     # kinds, and those that kschedx has no type for, are only known if a dump of the cluster has
     # them.
     if isinstance(kind, Kind) and not kind.only_names:
-        return server.initial.read(kind.type)
-    return any(kind_name == kind.name for kind_name, _, _ in server.initial.unread_objects)
+        return server.initial.was_read(kind.type)
+    return any(kind_name == kind.name for kind_name, _, _ in server.initial.untyped_objects)
 
 
 def _known_objects(
@@ -137,18 +138,18 @@ def _known_objects(
 
 def _was_applied(named: RequestedObject, item: Object, server: ScriptServer) -> bool | None:
     """Return whether an object has the annotation of a client-side apply; None if unknown."""
-    stored = server.stored(named)
+    stored = server.find_stored(named)
     known = (
         server.known.version_of(stored)
         if stored
         else server.known.version_of_untyped(named.object_name)
     )
     assert known.document
-    owners = server.known.owners(named.object_name, known)
+    owners = server.known.field_owners(named.object_name, known)
     if server.known.last_manifest(named.object_name, known, KUBECTL, owners) is not None:
         return True
     # No last manifest is known. That settles the question, unless the input may have omitted it.
-    is_whole = known.knowledge is Knowledge.WHOLE
+    is_whole = known.known_fields is Knowledge.WHOLE
     if is_whole or item.metadata.controller or not server.initial.may_lack_fields:
         return False
     # For these kinds, a saved snapshot records how they were applied. `server_side` is False for a

@@ -44,13 +44,15 @@ class Query(Record):
         """Return a made-up output of the right form, with which later commands can be parsed."""
         if self.path is not None:
             return self.path.sample(PLACEHOLDER_OUTPUT)
-        return _name_line(require_simulated_kind(self.selection.named[0]), PLACEHOLDER_OUTPUT)
+        return _name_line(
+            require_simulated_kind(self.selection.requested_objects[0]), PLACEHOLDER_OUTPUT
+        )
 
     def answer(self, snapshot: Snapshot) -> tuple[str, list[RefusedError]]:
         """Return the output and kubectl's errors. Raises UnreadableError if it is not known."""
         items: list[Object] = []
         errors: list[RefusedError] = []
-        for named in self.selection.named:
+        for named in self.selection.requested_objects:
             try:
                 items += self.find(named, snapshot)
             except RefusedError as error:
@@ -75,9 +77,9 @@ class Query(Record):
             hint = "add them to the input, or write out the names"
             raise UnreadableError(f"the {kind.plural} for kubectl get were not all read", hint)
         # An input such as the pasted output of kubectl shows only some fields of its objects.
-        if snapshot.unknown:
+        if snapshot.unknown_fields:
             for item in snapshot.all(kind.type).values():
-                unknown_fields = snapshot.unknown.get((kind.type, key_of(item)), frozenset())
+                unknown_fields = snapshot.unknown_fields.get((kind.type, key_of(item)), frozenset())
                 if self._used_fields & unknown_fields:
                     raise UnreadableError(
                         "the input lacks a field for kubectl get", _WRITE_OUT_HINT
@@ -87,10 +89,10 @@ class Query(Record):
     @property
     def _used_fields(self) -> set[str]:
         """The paths of the fields that the query selects by or prints."""
-        fields = {path for path, _, _ in self.selection.fields}
+        fields = {path for path, _, _ in self.selection.field_selector}
         if self.path:
             fields.update(self.path.fields)
-        if self.selection.labels.requirements:
+        if self.selection.label_selector.requirements:
             fields.add(LABELS)
         return fields
 
@@ -101,15 +103,15 @@ def parse_query(arguments: Sequence[str]) -> Query:
     # The words that are not flags are under the empty key, and the first of them is the verb.
     call = KubectlCall("get", flags.pop("")[1:], flags)
     selection = parse_selection(call, call.arguments, (), needs_all=False)
-    kinds = [require_simulated_kind(named) for named in selection.named]
-    output_format, _, template = call.text("output").partition("=")
+    kinds = [require_simulated_kind(named) for named in selection.requested_objects]
+    output_format, _, template = call.flag_text("output").partition("=")
     if output_format == "name":
         return Query(selection, path=None)
     if output_format != "jsonpath":
         hint = "use -o name or -o jsonpath='{.items[*].metadata.name}'"
         raise UnreadableError("kschedx cannot pass on this output of kubectl get", hint)
     # kubectl prints a List, unless the command names exactly one object.
-    is_list = len(selection.named) > 1 or not selection.named[0].name
+    is_list = len(selection.requested_objects) > 1 or not selection.requested_objects[0].name
     return Query(selection, parse_json_path(template, kinds, is_list=is_list))
 
 
@@ -129,7 +131,7 @@ def _has_all_objects(snapshot: Snapshot, kind: Kind, namespace: str | None) -> b
         return False
     if kind.type is Pod and snapshot.lacks_pods:
         return False
-    return snapshot.read(kind.type, namespace)
+    return snapshot.was_read(kind.type, namespace)
 
 
 def _name_line(kind: Kind, name: str) -> str:

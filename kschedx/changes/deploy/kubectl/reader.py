@@ -84,7 +84,7 @@ _HAS_NODE: Final = "jsonpath={.spec.nodeName}"
 _READY_REPLICAS: Final = lazy_compile(r"jsonpath=\{\.status\.readyReplicas\}=([1-9][0-9]{0,8})")
 """The value of `--for` that waits for a number of Ready pods. The status omits the number 0."""
 ONLY_READS: Final = "it only reads"
-"""The value of `Command.without_effect` for a command such as `kubectl get`."""
+"""The value of `Command.no_effect_reason` for a command such as `kubectl get`."""
 _DEFAULT_WAIT: Final = "30s"
 """The default timeout of `kubectl wait`."""
 
@@ -96,7 +96,7 @@ class Script(Record):
     """The commands as they would be if none failed, and each `kubectl get` found one object."""
     context: str | None = None
     kubeconfig: str | None = None
-    expand: Callable[[CommandRunner], None] | None = None
+    run_with: Callable[[CommandRunner], None] | None = None
     """A function that runs the script, and hands each command that it reaches to a `CommandRunner`.
 
     In a simulation, these may differ from `commands`. It is None in the result of `read_line`.
@@ -119,7 +119,7 @@ class Readers(Record):
     """The function that renders a folder with kustomize; None if that is not allowed."""
     helm: Callable[[Line], Script] | None = None
     """The function that reads a Helm line; None if helm may not be started."""
-    defaults: ReadDefaults = dict
+    read_default_flags: ReadDefaults = dict
     """The function that reads the default flags in the user's kuberc."""
 
 
@@ -133,14 +133,14 @@ def read_line(line: Line, readers: Readers) -> Script:
     if arguments is None:  # the program is sleep
         seconds = parse_seconds(" ".join(line.words[1:]), "sleep")
         return Script((Sleep(line=line.number, verb="sleep", seconds=seconds),))
-    defaults = default_flags(line.words, readers.defaults)
+    defaults = default_flags(line.words, readers.read_default_flags)
     call = parse_call((*defaults.arguments, *arguments))
     # Only the first command reports the flags from kuberc.
     first, *others = _Reader(line, call, readers).commands()
     return Script(
-        (replace(first, defaults=defaults), *others),
-        call.text("context"),
-        call.text("kubeconfig"),
+        (replace(first, default_flags=defaults), *others),
+        call.flag_text("context"),
+        call.flag_text("kubeconfig"),
     )
 
 
@@ -182,7 +182,7 @@ class _Reader(Record):
     def _command(self) -> Command:
         """Return the command for the line, with regard to --dry-run."""
         verb = self.call.verb
-        dry_run = self.call.text("dry-run", "none")
+        dry_run = self.call.flag_text("dry-run", "none")
         if verb in READING_VERBS:
             return self._read_only_command()
         if verb == "config set-context":
@@ -196,13 +196,13 @@ class _Reader(Record):
             return DryRun(
                 **self._common_fields,
                 selection=command.selection,
-                without_effect="it is a dry run",
+                no_effect_reason="it is a dry run",
                 command=command,
             )
         if dry_run not in ("none", "false"):  # a client-side dry run, which sends nothing
-            return Command(**self._common_fields, without_effect="it is a dry run")
+            return Command(**self._common_fields, no_effect_reason="it is a dry run")
         if verb == "rollout status" and not self.call.is_set("watch", default=True):
-            return Command(**self._common_fields, without_effect=ONLY_READS)
+            return Command(**self._common_fields, no_effect_reason=ONLY_READS)
         return command
 
     @property
@@ -214,7 +214,9 @@ class _Reader(Record):
     def _edit_fields(self) -> dict[str, Any]:
         """The constructor arguments that every `EditObjects` gets, with the field manager."""
         default_manager = f"kubectl-{self.call.verb.split()[0]}"
-        return self._common_fields | {"manager": self.call.text("field-manager", default_manager)}
+        return self._common_fields | {
+            "manager": self.call.flag_text("field-manager", default_manager)
+        }
 
     def _command_for_verb(self) -> Command:
         call = self.call
@@ -248,7 +250,7 @@ class _Reader(Record):
 
     def _manifests(self) -> Iterator[RequestedObject]:
         """Yield the objects in the folder after -k, and in the files after -f."""
-        if folder := self.call.text("kustomize"):
+        if folder := self.call.flag_text("kustomize"):
             if self.readers.kustomization is None:
                 raise _not_started_error("kustomize")
             for document in self.readers.kustomization(folder):
@@ -282,8 +284,8 @@ class _Reader(Record):
     def _patch(self) -> Command:
         if "local" in self.call.flags:
             raise UnreadableError("kschedx reads the flag --local only in a pipe after kubectl get")
-        text = self.call.text("patch")
-        path = self.call.text("patch-file")
+        text = self.call.flag_text("patch")
+        path = self.call.flag_text("patch-file")
         if bool(text) == bool(path):  # both are given, or neither
             raise UnreadableError("kubectl patch needs either -p or --patch-file")
         if text:
@@ -299,16 +301,16 @@ class _Reader(Record):
     def _read_only_command(self) -> Command:
         """Return a command that only reads. By failing or hanging, it can still stop a script."""
         call = self.call
-        fields = self._common_fields | {"without_effect": ONLY_READS}
+        fields = self._common_fields | {"no_effect_reason": ONLY_READS}
         if call.verb == "diff":
             apply = None
             with suppress(KschedxError):  # even with unreadable files, it changes nothing
                 apply = self._manifest_command(Verb.APPLY, list(self._manifests()))
             return DiffCommand(**fields, apply=apply)
-        if any(call.text(flag) == "true" for flag in ("follow", "watch", "watch-only")):
-            request = Request(interruption="it never ends", never_ends=True)
+        if any(call.flag_text(flag) == "true" for flag in ("follow", "watch", "watch-only")):
+            request = Request(interruption_reason="it never ends", never_ends=True)
             return KnownResult(**fields, request=request)
-        selection = Selection(named=(), namespace="")
+        selection = Selection(requested_objects=(), namespace="")
         # The value of a flag that kschedx does not know could be mistaken for an object's name.
         if call.verb in ("describe", "get") and "unknown" not in call.flags:
             with suppress(KschedxError):
@@ -317,13 +319,13 @@ class _Reader(Record):
 
     def _set_context(self) -> Command:
         call = self.call
-        if call.arguments or not (call.is_set("current") and call.text("namespace")):
+        if call.arguments or not (call.is_set("current") and call.flag_text("namespace")):
             problem = "kubectl config set-context is read only with --current and --namespace"
             raise UnreadableError(problem)
         return SetNamespace(
             **self._common_fields,
-            namespace=call.text("namespace"),
-            without_effect="it changes nothing in the cluster",
+            namespace=call.flag_text("namespace"),
+            no_effect_reason="it changes nothing in the cluster",
         )
 
     def _write(self) -> Command:
@@ -332,7 +334,7 @@ class _Reader(Record):
         if call.verb in _DERIVING_VERBS:
             return self._derived_command(call.arguments, _DERIVING_VERBS[call.verb](call))
         if "from" in call.flags:
-            kind, _, name = call.text("from").partition("/")
+            kind, _, name = call.flag_text("from").partition("/")
             if not (kind.startswith(("cronjob", "cj")) and name and call.arguments):
                 raise UnreadableError("kubectl create job needs a name, and --from=cronjob/NAME")
             return self._derived_command([f"cronjob/{name}"], derived.job_from_cron_job(call))
@@ -341,7 +343,9 @@ class _Reader(Record):
         if call.arguments or call.flags.keys().isdisjoint(("filename", "kustomize")):
             raise UnreadableError(f"{call.name} needs files with -f, and no other arguments")
         labels = (
-            parse_selector_text(call.text("selector")) if "selector" in call.flags else EVERYTHING
+            parse_selector_text(call.flag_text("selector"))
+            if "selector" in call.flags
+            else EVERYTHING
         )
         selected = [
             named
@@ -387,7 +391,7 @@ class _Reader(Record):
 
         For `apply`, it filters the manifests, and for `expose`, it is the new Service's selector.
         """
-        return KubectlCall(self.call.verb, (), {"namespace": (self.call.text("namespace"),)})
+        return KubectlCall(self.call.verb, (), {"namespace": (self.call.flag_text("namespace"),)})
 
     def _method(self, verb: Verb) -> WriteMethod:
         """Return how kubectl sends its manifests."""
@@ -400,19 +404,19 @@ class _Reader(Record):
             verb=Verb.REPLACE if verb is Verb.REPLACE else Verb.APPLY,
             mode=ApplyMode.of(server_side=server_side),
             tool=KUBECTL,
-            manager=call.text("field-manager"),
-            is_strict=call.text("validate", "true") in ("true", "strict"),
+            manager=call.flag_text("field-manager"),
+            is_strict=call.flag_text("validate", "true") in ("true", "strict"),
             forces_conflicts=call.is_set("force-conflicts") or not is_apply,
         )
 
     def _delete(self, selection: Selection | None = None) -> Command:
         call = self.call
-        cascade = call.text("cascade", "true")
+        cascade = call.flag_text("cascade", "true")
         if cascade not in ("true", "false", "background", "foreground", "orphan"):
             raise UnreadableError("--cascade must be background, foreground or orphan")
         # A negative grace period means that of each pod. kubectl allows 0 only with --force, for
         # which 0 is also the default.
-        grace_seconds = 1 if call.is_set("now") else call.number("grace-period", -1)
+        grace_seconds = 1 if call.is_set("now") else call.flag_number("grace-period", -1)
         if call.is_set("force") and call.verb == "delete":
             grace_seconds = max(grace_seconds, 0)
         elif grace_seconds == 0:
@@ -423,31 +427,31 @@ class _Reader(Record):
             grace_seconds=None if grace_seconds < 0 else grace_seconds,
             waits=call.is_set("wait", default=True),
             in_foreground=cascade == "foreground",
-            orphans=cascade in ("orphan", "false"),
+            orphans_dependents=cascade in ("orphan", "false"),
             ignores_missing=call.is_set("ignore-not-found", default=call.is_set("all")),
-            timeout=parse_seconds(call.text("timeout", "0"), "--timeout"),
+            timeout=parse_seconds(call.flag_text("timeout", "0"), "--timeout"),
         )
 
     def _drain(self) -> Command:
         call = self.call
-        pod_selector = self.call.text("pod-selector")
-        grace_seconds = call.number("grace-period", -1)
+        pod_selector = self.call.flag_text("pod-selector")
+        grace_seconds = call.flag_number("grace-period", -1)
         options = DrainOptions(
             ignore_daemonsets=call.is_set("ignore-daemonsets"),
             delete_emptydir_data=call.is_set("delete-emptydir-data"),
             force=call.is_set("force"),
             disable_eviction=call.is_set("disable-eviction"),
             grace_period_seconds=None if grace_seconds < 0 else grace_seconds,
-            timeout_seconds=parse_seconds(call.text("timeout", "0"), "--timeout"),
+            timeout_seconds=parse_seconds(call.flag_text("timeout", "0"), "--timeout"),
             pod_selector=parse_selector_text(pod_selector) if pod_selector else EVERYTHING,
-            skip_wait_seconds=max(call.number("skip-wait-for-delete-timeout", 0), 0),
+            skip_wait_seconds=max(call.flag_number("skip-wait-for-delete-timeout", 0), 0),
         )
         selection = self._selection(edits.node_arguments(call))
         return DrainNodes(**self._common_fields, selection=selection, options=options)
 
     def _rollout_status(self) -> Command:
         # For `rollout status`, a timeout of 0 means none. For `wait`, it means to look once.
-        timeout = parse_seconds(self.call.text("timeout", "0"), "--timeout") or None
+        timeout = parse_seconds(self.call.flag_text("timeout", "0"), "--timeout") or None
         selection = self._selection(self.call.arguments)
         return WaitFor(
             **self._common_fields, selection=selection, condition="rollout", timeout=timeout
@@ -455,7 +459,7 @@ class _Reader(Record):
 
     def _wait(self) -> Command:
         call = self.call
-        stated = call.text("for")
+        stated = call.flag_text("for")
         condition = _CONDITIONS.get(stated.lower().removesuffix("=true"))
         ready_replicas = 0
         if stated == _HAS_NODE:
@@ -463,14 +467,14 @@ class _Reader(Record):
         elif match := _READY_REPLICAS.fullmatch(stated):
             condition = "ready-replicas"
             ready_replicas = int(match[1])
-        if condition is None and call.text("timeout") in ("0", "0s"):
+        if condition is None and call.flag_text("timeout") in ("0", "0s"):
             return parse_state_test(call, self._selection(call.arguments), self.line.number)
         if condition is None:
             raise UnreadableError(
                 "--for is read only as delete, condition=Ready, Available or PodScheduled, "
                 f"{_HAS_NODE} or jsonpath={{.status.readyReplicas}}=N"
             )
-        timeout = parse_seconds(call.text("timeout", _DEFAULT_WAIT), "--timeout")
+        timeout = parse_seconds(call.flag_text("timeout", _DEFAULT_WAIT), "--timeout")
         return WaitFor(
             **self._common_fields,
             selection=self._selection(call.arguments),

@@ -34,10 +34,12 @@ class AwaitRevision(Command, kw_only=True):
 
     def send(self, server: ScriptServer) -> Request:
         try:
-            ends = self._ends(self._with_namespace(self.selection.named[0], server), server)
+            ends = self._ends(
+                self._with_namespace(self.selection.requested_objects[0], server), server
+            )
         except UndecidedError as error:
             return Request(doubts=[error.doubt])
-        return Request() if ends else Request(interruption="it never ends", never_ends=True)
+        return Request() if ends else Request(interruption_reason="it never ends", never_ends=True)
 
     def _ends(self, named: RequestedObject, server: ScriptServer) -> bool:
         """Return whether the loop ends. Raises UndecidedError if that is not known."""
@@ -74,17 +76,17 @@ def parse_revision_wait(get: Sequence[str], grep: Sequence[str], line: int) -> A
     call = KubectlCall("get", words[1:], flags)
     match grep:
         case ["grep", "-qxFe", revision] if (
-            words[:1] == ("get",) and call.text("output") == _OUTPUT
+            words[:1] == ("get",) and call.flag_text("output") == _OUTPUT
         ):
             selection = parse_selection(call, call.arguments, (), needs_all=False)
-            if [(named.type, bool(named.name)) for named in selection.named] == [
+            if [(named.type, bool(named.name)) for named in selection.requested_objects] == [
                 (StatefulSet, True)
             ]:
                 return AwaitRevision(
                     line=line,
                     verb="get",
                     selection=selection,
-                    without_effect=ONLY_READS,
+                    no_effect_reason=ONLY_READS,
                     old_revision=revision,
                 )
     raise UnreadableError(WHILE_PROBLEM, WHILE_HINT)

@@ -81,7 +81,7 @@ class StateTest(Command, kw_only=True):
 
 def parse_state_test(call: KubectlCall, selection: Selection, line: int) -> StateTest:
     """Return the command for a `kubectl wait --timeout=0`. Raises UnreadableError."""
-    state, _, expected = call.text("for").rpartition("=")
+    state, _, expected = call.flag_text("for").rpartition("=")
     if state not in _STATES:
         raise UnreadableError("kschedx cannot test this value of --for", "leave out the test")
     if state.startswith("condition="):

@@ -37,7 +37,7 @@ def hook_groups(plan: ApplyPlan) -> Iterator[list[Hook]]:
     A hook is left out if the finished Job of its earlier run is kept.
     """
     for _, group in groupby(plan.manifests.hooks, key=lambda hook: hook.sort_key):
-        if hooks := [hook for hook in group if plan.earlier_run(hook) is None]:
+        if hooks := [hook for hook in group if plan.leftover_hook_job(hook) is None]:
             yield hooks
 
 
@@ -62,17 +62,17 @@ def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifest
     Every hook that creates no pods counts as such an object. An example is a PersistentVolumeClaim
     that is marked as a hook.
     """
-    hook_events = manifests.hook_rules.events  # empty for an object that is not a hook
+    hook_events = manifests.hook_rules.trigger_events  # empty for an object that is not a hook
     objects: dict[type[Object], dict[str, Object]] = {}
-    for kind, items in manifests.objects.objects.items():
+    for kind, items in manifests.applied_objects.objects.items():
         if kind not in KINDS_WITH_PODS:
             objects[kind] = {key: item for key, item in items.items() if hook_events(item)}
     for hook in hooks:
         objects.setdefault(type(hook.item), {})[key_of(hook.item)] = hook.item
-    names = (ObjectName.of(item).parts for items in objects.values() for item in items.values())
+    names = (ObjectName.of(item).as_tuple for items in objects.values() for item in items.values())
     documents = {name: manifests.documents[name] for name in names if name in manifests.documents}
     return Manifests(
-        Snapshot(objects, sources=manifests.written.sources),
+        Snapshot(objects, sources=manifests.all_objects.sources),
         hook_rules=_NO_HOOKS,
         documents=documents,
     )

@@ -98,12 +98,21 @@ class UncheckedInput(Record):
     def of(cls, change: ManifestChange) -> Self:
         manifests = change.manifests
         base = change.base
-        in_base = [] if base is None else [item.value for item in base.custom]
+        in_base = [] if base is None else [item.value for item in base.custom_resources]
         custom_resources = [
-            item for item in manifests.custom if item.makes_pods and item.value not in in_base
+            item
+            for item in manifests.custom_resources
+            if item.makes_pods and item.value not in in_base
         ]
-        unrendered_base = () if base is None or manifests.unrendered else base.unrendered
-        return cls(manifests.unrendered, manifests.unread, custom_resources, unrendered_base)
+        unrendered_base = (
+            () if base is None or manifests.unrendered_folders else base.unrendered_folders
+        )
+        return cls(
+            manifests.unrendered_folders,
+            manifests.skipped_inputs,
+            custom_resources,
+            unrendered_base,
+        )
 
 
 class ApplyPlan(Record, dict=True):
@@ -124,7 +133,7 @@ class ApplyPlan(Record, dict=True):
     base: Manifests | None = None
     """The manifests that were applied last, if they are known."""
     unchecked: UncheckedInput = UncheckedInput()
-    pruned_unread: tuple[Write, ...] = ()
+    unread_deletions: tuple[Write, ...] = ()
     """The deletions of objects that only the base shows, such as Secrets and Ingresses."""
 
     def in_cluster(self, before: Snapshot) -> ApplyPlan:
@@ -142,7 +151,9 @@ class ApplyPlan(Record, dict=True):
         kept_names = {correction.name for correction in corrections if not correction.path}
         changed_names = {correction.name for correction in corrections if correction.path}
         new_documents = {
-            name.parts: apply_field_corrections(documents[name.parts].value, name, corrections)
+            name.as_tuple: apply_field_corrections(
+                documents[name.as_tuple].value, name, corrections
+            )
             for name in changed_names
         }
         manifests = self.manifests.with_values(new_documents)
@@ -157,8 +168,8 @@ class ApplyPlan(Record, dict=True):
             sync=sync,
             targets=find_targets(sync, operator_targets),
             pruned=pruned,
-            pruned_unread=tuple(
-                write for write in self.pruned_unread if write.name not in kept_names
+            unread_deletions=tuple(
+                write for write in self.unread_deletions if write.name not in kept_names
             ),
         )
 
@@ -166,12 +177,12 @@ class ApplyPlan(Record, dict=True):
     def writes(self) -> list[Write]:
         """All writes, and then the deletions."""
         deletions = (Deleted(Version(item)) for item in self.pruned)
-        return [*self.sync.writes.values(), *deletions, *self.pruned_unread]
+        return [*self.sync.writes.values(), *deletions, *self.unread_deletions]
 
     def tool_of(self, stored: Object) -> DeployTool:
         """Return the tool that has deployed an object, and so decides whether it is pruned."""
         # In a repository, an object such as an Argo CD Application names the tool.
-        declared_tool = self.base and self.base.deployer(ObjectName.of(stored).parts).tool
+        declared_tool = self.base and self.base.deployer(ObjectName.of(stored).as_tuple).tool
         observed_tool = deployer_of(stored, self.before).deploy_tool
         # If an object other than a workload shows no tool, assume the tool of the workloads.
         if observed_tool is UNKNOWN_TOOL and not isinstance(stored, APPLIED_WORKLOADS):
@@ -185,8 +196,10 @@ class ApplyPlan(Record, dict=True):
 
         An example is Prune=false. Return None if it has none of them, or if there is no base.
         """
-        sync_options = self.base.deployer(name.parts).options_at_pruning if self.base else ()
-        return next((option for option in options if option and option.word in sync_options), None)
+        sync_options = self.base.deployer(name.as_tuple).options_at_pruning if self.base else ()
+        return next(
+            (option for option in options if option and option.enabling_value in sync_options), None
+        )
 
     @property
     def pruned_by(self) -> dict[ObjectName, DeployTool]:
@@ -199,24 +212,24 @@ class ApplyPlan(Record, dict=True):
         return [
             target
             for target in self.targets
-            if target.change == SAME and target.item is not target.before
+            if target.difference == SAME and target.item is not target.before
         ]
 
     @property
-    def rewritten(self) -> dict[tuple[str, str, str], ConfigContents]:
-        """What the change leaves of ConfigMaps and Secrets, for `Snapshot.rewritten`."""
+    def written_configs(self) -> dict[tuple[str, str, str], ConfigContents]:
+        """What the change leaves of ConfigMaps and Secrets, for `Snapshot.written_configs`."""
         contents: dict[tuple[str, str, str], ConfigContents] = {}
-        for deletion in self.pruned_unread:
+        for deletion in self.unread_deletions:
             if deletion.name.kind in CONFIG_KINDS:
-                contents[deletion.name.parts] = ConfigContents(exists=False)
+                contents[deletion.name.as_tuple] = ConfigContents(exists=False)
         for name, write in self.sync.writes.items():
             if name.kind in CONFIG_KINDS and not isinstance(write, Refused):
-                before = contents_before(name.parts, self.before)
-                contents[name.parts] = contents_after(write, before, replaces=False)
+                before = contents_before(name.as_tuple, self.before)
+                contents[name.as_tuple] = contents_after(write, before, replaces=False)
             # An operator makes a Secret for a resource such as a Certificate.
             for secret in secrets_made_by_operator(write):
-                contents[secret.parts] = ConfigContents(is_assumed=True)
-        return {**self.before.rewritten, **contents}
+                contents[secret.as_tuple] = ConfigContents(assumes_all_keys=True)
+        return {**self.before.written_configs, **contents}
 
     @property
     def may_gain_objects(self) -> frozenset[str]:
@@ -229,7 +242,9 @@ class ApplyPlan(Record, dict=True):
     @cached_property
     def cluster(self) -> Snapshot:
         """The cluster right after the change's deletions, while their pods are terminating."""
-        recreated = (target.replaces for target in self.targets if target.replaces is not None)
+        recreated = (
+            target.replaced_object for target in self.targets if target.replaced_object is not None
+        )
         # A namespace stays until it is empty, and that is not simulated.
         pruned = (item for item in self.pruned if not isinstance(item, Namespace))
         deleted = *pruned, *recreated, *recreated_claims(self.sync.writes.values(), self.before)
@@ -238,7 +253,7 @@ class ApplyPlan(Record, dict=True):
         return delete_objects(self.before, (*deleted, *claims, *deleted_by_operators))
 
     @property
-    def unknown_fields(self) -> Iterator[tuple[ObjectName, str]]:
+    def unknown_field_clauses(self) -> Iterator[tuple[ObjectName, str]]:
         """The custom resources that have or lose fields unknown to kschedx, each with a clause."""
         base = self.sync.last_applied
         for item in self.manifests.items:
@@ -253,7 +268,9 @@ class ApplyPlan(Record, dict=True):
         Deploy tools write these kinds early, so they already apply to the change's own pods.
         """
         kinds = StorageClass, ResourceQuota, LimitRange
-        items = (item for kind in kinds for item in self.manifests.objects.all(kind).values())
+        items = (
+            item for kind in kinds for item in self.manifests.applied_objects.all(kind).values()
+        )
         return self.cluster.with_objects(items)
 
     def notes_on_limits(self, failing: Collection[ObjectName] = ()) -> tuple[str, ...]:
@@ -262,7 +279,11 @@ class ApplyPlan(Record, dict=True):
         `failing` names the custom resources that have an error. Most notes on them are omitted.
         """
         base = self.sync.last_applied
-        notes = (*self.manifests.written.warnings, *base.warnings, *self._note_on_new_namespaces())
+        notes = (
+            *self.manifests.all_objects.warnings,
+            *base.warnings,
+            *self._note_on_new_namespaces(),
+        )
         if not self.resource_changes:
             return notes
         from kschedx.changes.deploy.operated.resource_change import coverage_notes
@@ -275,10 +296,10 @@ class ApplyPlan(Record, dict=True):
 
         The set is empty if the input does not show the cluster's namespaces.
         """
-        # With `assumed_nodes`, the whole cluster is made up, as for `check --no-cluster`.
-        if not self.before.read(Namespace) or self.before.assumed_nodes:
+        # With `invented_node_count`, the whole cluster is made up, as for `check --no-cluster`.
+        if not self.before.was_read(Namespace) or self.before.invented_node_count:
             return set()
-        known = (*self.before.all(Namespace), *self.manifests.written.all(Namespace))
+        known = (*self.before.all(Namespace), *self.manifests.all_objects.all(Namespace))
         missing = {item.namespace for item in self.manifests.items}.difference(
             known, _BUILT_IN_NAMESPACES
         )
@@ -291,7 +312,7 @@ class ApplyPlan(Record, dict=True):
             target.shown_name
             for target in self.targets
             if target.shown_name.namespace in self._missing_namespaces
-            and not self.manifests.deployer(target.shown_name.parts).creates_namespace
+            and not self.manifests.deployer(target.shown_name.as_tuple).creates_namespace
         ]
 
     def _note_on_new_namespaces(self) -> Iterator[str]:
@@ -312,7 +333,7 @@ class ApplyPlan(Record, dict=True):
         include them.
         """
         return tuple(
-            target.shown_name for target in self._partly_known_targets if target.change == SAME
+            target.shown_name for target in self._partly_known_targets if target.difference == SAME
         )
 
     @property
@@ -327,7 +348,7 @@ class ApplyPlan(Record, dict=True):
             and base.get(type(target.before), key_of(target.before)) is None
         )
 
-    def earlier_run(self, hook: Hook) -> Workload | None:
+    def leftover_hook_job(self, hook: Hook) -> Workload | None:
         """Return the finished Job that is left from an earlier run of the hook.
 
         Return None if there is no such Job, or if the hook's delete policy removes it.
@@ -352,7 +373,7 @@ class ApplyPlan(Record, dict=True):
         for target in self._partly_known_targets:
             policy = target.workload.pod_update_policy if target.workload else ""
             # OpenKruise updates pods in place only if the change is limited to certain fields.
-            if policy in IN_PLACE and target.change != SAME:
+            if policy in IN_PLACE and target.difference != SAME:
                 yield (
                     f"only --base shows whether the environment or commands of {target.shown_name} "
                     "change, which rules out an update in place"

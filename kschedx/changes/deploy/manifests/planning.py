@@ -5,7 +5,7 @@ and that the new manifests lack, is deleted by Helm, may be deleted by Argo CD o
 protected by an annotation. What was applied last is known from the "base", the old manifests that
 the user gives with --base, or else from the annotations of a Helm release in the cluster.
 
-A tool that `keeps_releases`, such as Helm, records what it has applied. `change.prune` and
+A tool that `remembers_releases`, such as Helm, records what it has applied. `change.prune` and
 `change.server_side` are None if the user has not said whether the apply does so.
 `removes_if_owner_unknown` is the `assume_removal` of `plan_apply`.
 """
@@ -109,7 +109,7 @@ def plan_apply(
         _with_targets(plan, replace(sync, pruned=pruned)),
         pruned=pruned,
         unchecked=UncheckedInput.of(change),
-        pruned_unread=tuple(_unread_deletions(change, plan)),
+        unread_deletions=tuple(_unread_deletions(change, plan)),
     )
 
 
@@ -131,10 +131,10 @@ def plan_writes(
     """Return the plan for writes that the simulated API server has accepted already."""
     items: list[Object] = []
     for write in writes.values():
-        if BY_TYPE[type(write.item)].custom:
+        if BY_TYPE[type(write.item)].is_custom:
             item = with_unknown_fields(write.item, write.after.document)
             # The running pods already show the effect of the fields that an edit leaves alone.
-            is_edit = write.named is not None and write.named.manifest is None
+            is_edit = write.requested_object is not None and write.requested_object.manifest is None
             old_document = write.before.document
             is_as_before = is_edit and item == with_unknown_fields(write.item, old_document)
             items.append(write.item if is_as_before else item)
@@ -156,7 +156,7 @@ def plan_without_writes(manifests: Manifests, cluster: Snapshot) -> ApplyPlan:
 def _with_targets(plan: ApplyPlan, sync: Sync) -> ApplyPlan:
     """Return `plan` with `sync`, and with the targets and custom resources that `sync` writes."""
     resources: tuple[ResourceChange, ...] = ()
-    if any(plan.manifests.objects.all(kind.type) for kind in OPERATOR_KINDS):
+    if any(plan.manifests.applied_objects.all(kind.type) for kind in OPERATOR_KINDS):
         from kschedx.changes.deploy.operated.changes import resource_changes
 
         resources = resource_changes(sync)
@@ -173,7 +173,7 @@ def _has_left_server_side(stored: Sequence[Object], owners: Sequence[FieldOwners
     whereas a server-side apply marks all.
     """
     is_one_release = len({release_of(item, item) for item in stored} - {""}) == 1
-    modes = {owner.server_side for owner in owners if owner.deploy_tool.keeps_releases}
+    modes = {owner.server_side for owner in owners if owner.deploy_tool.remembers_releases}
     return is_one_release and modes >= {True, False}
 
 
@@ -204,8 +204,10 @@ def _dropped_scalers(
     For an HPA that KEDA has made, the manifest of its ScaledObject counts. The HPAs that are in
     `last_applied` are skipped, because the caller handles those like any other object.
     """
-    in_manifests = {limits.key for limits in change.manifests.replica_ranges}
-    in_base = {limits.key for limits in change.base.replica_ranges} if change.base else set()
+    in_manifests = {limits.autoscaler_key for limits in change.manifests.replica_ranges}
+    in_base = (
+        {limits.autoscaler_key for limits in change.base.replica_ranges} if change.base else set()
+    )
     # Without a base, the annotations of a Helm release show what was applied.
     releases = (
         set()
@@ -215,8 +217,10 @@ def _dropped_scalers(
     listed = {key_of(item) for item in last_applied if isinstance(item, HorizontalPodAutoscaler)}
     for item, limits in stored_scalers(cluster):
         # KEDA copies the annotations of a ScaledObject to its HPA.
-        was_applied = limits.key in in_base or (item.namespace, release_of(item, item)) in releases
-        if was_applied and limits.key not in in_manifests and key_of(item) not in listed:
+        was_applied = (
+            limits.autoscaler_key in in_base or (item.namespace, release_of(item, item)) in releases
+        )
+        if was_applied and limits.autoscaler_key not in in_manifests and key_of(item) not in listed:
             yield item
 
 
@@ -228,14 +232,14 @@ def _pruned_objects(
     delayed = list[Object]()
     for item in last_applied:
         stored = plan.before.get(type(item), key_of(item))
-        if isinstance(item, Namespace) and not plan.before.read(Namespace):
+        if isinstance(item, Namespace) and not plan.before.was_read(Namespace):
             stored = stored or item  # assume that the namespace exists
         if (
             stored is None
             or isinstance(stored, _KINDS_NEVER_PRUNED)
             or (isinstance(stored, Namespace) and stored.name in PROTECTED_NAMESPACES)
-            or ObjectName.of(item).parts in change.manifests.documents
-            or plan.manifests.hook_rules.events(item)  # a hook is not pruned
+            or ObjectName.of(item).as_tuple in change.manifests.documents
+            or plan.manifests.hook_rules.trigger_events(item)  # a hook is not pruned
         ):
             continue
         deploy_tool = plan.tool_of(stored)
@@ -245,14 +249,14 @@ def _pruned_objects(
             # only a part of their release, unless the user has named it.
             is_whole_release = bool(change.release) and release_of(stored, stored) == change.release
             is_certain = is_whole_release or (
-                deploy_tool.keeps_releases and change.base is not None
+                deploy_tool.remembers_releases and change.base is not None
             )
             prunes = is_certain or plan.sync.method.removes_if_owner_unknown
-        options = ObjectOptions(plan.before, stored, last=item)
+        options = ObjectOptions(plan.before, stored, last_applied=item)
         name = ObjectName.of(item)
         if not prunes or _is_kept(name, options, deploy_tool, plan):
             continue
-        prune_last = deploy_tool.prune_last  # such as Argo CD's PruneLast=true
+        prune_last = deploy_tool.prune_last_option  # such as Argo CD's PruneLast=true
         if options.has(prune_last) or plan.application_option(name, prune_last):
             delayed.append(stored)
         else:
@@ -262,11 +266,11 @@ def _pruned_objects(
 
 def _is_kept(name: ObjectName, options: ObjectOptions, tool: DeployTool, plan: ApplyPlan) -> bool:
     """Return whether an option such as Prune=false keeps an object that the manifests lack now."""
-    if options.has(*tool.keep):
+    if options.has(*tool.keep_options):
         return True
     # Argo CD reads such an option on an Application only since 3.4 (argo-cd#23370). Its version is
     # not known, so the object is kept unless uncertain removals are assumed to happen.
-    inherited = plan.application_option(name, *tool.keep)
+    inherited = plan.application_option(name, *tool.keep_options)
     if inherited is None or options.overrides(inherited):
         return False
     return not plan.sync.method.removes_if_owner_unknown
@@ -278,15 +282,15 @@ def _delayed_deletions(items: Sequence[Object], plan: ApplyPlan) -> Sequence[Obj
     The tool deletes `items` only once all other objects are healthy. So new pods cannot use the
     room of the workloads among them. If that may matter, only claims and namespaces are deleted.
     """
-    # Room does not matter if the nodes are made up (`assumed_nodes`), as for `check --no-cluster`.
-    holds_room = not plan.before.assumed_nodes and any(
+    # Room does not matter if the nodes are made up (`invented_node_count`), as for `check --no-cluster`.
+    holds_room = not plan.before.invented_node_count and any(
         isinstance(item, APPLIED_WORKLOADS) for item in items
     )
     if not holds_room:
         return items
     may_need_room = any(
-        isinstance(write.after.typed, APPLIED_WORKLOADS)
-        and (write.before.typed is None or write.changes_spec)
+        isinstance(write.after.typed_object, APPLIED_WORKLOADS)
+        and (write.before.typed_object is None or write.changes_spec)
         for write in plan.sync.writes.values()
     )
     if not may_need_room:
@@ -302,14 +306,18 @@ def _unread_deletions(change: ManifestChange, plan: ApplyPlan) -> Iterator[Write
     if change.base is None:
         return
     for key, manifest in change.base.documents.items():
-        if key in change.manifests.documents or plan.manifests.hook_rules.events(manifest.item):
+        if key in change.manifests.documents or plan.manifests.hook_rules.trigger_events(
+            manifest.metadata_object
+        ):
             continue
         tool = change.base.deployer(key).tool or plan.release_owners.deploy_tool
-        prunes = tool.keeps_releases if change.prune is None else change.prune
-        options = ObjectOptions(plan.before, None, last=manifest.item)
+        prunes = tool.remembers_releases if change.prune is None else change.prune
+        options = ObjectOptions(plan.before, None, last_applied=manifest.metadata_object)
         name = ObjectName(*key)
         if prunes and not _is_kept(name, options, tool, plan):
             named = as_named(manifest)
             # `named.type` is None for a kind that snapshots do not hold.
             if named.type in (None, Service) or name.kind in CONFIG_KINDS:
-                yield Deleted(Version(None, manifest.value, Knowledge.MANIFEST_ONLY), named=named)
+                yield Deleted(
+                    Version(None, manifest.value, Knowledge.MANIFEST_ONLY), requested_object=named
+                )

@@ -22,7 +22,7 @@ from kschedx.rows.row import Label, Row
 class UnknownRemovals(Record):
     """A change for which it is unknown whether fields or objects are removed from the cluster."""
 
-    removing: ApplyPlan
+    plan_if_removed: ApplyPlan
     """The planned writes and deletions, assuming that every uncertain removal happens."""
     rows: Sequence[Row]
     """The rows that say what is unknown, and how the user can provide it."""
@@ -48,13 +48,13 @@ def find_unknown_removals(keeping: ApplyPlan, change: ManifestChange) -> Unknown
         if _differ_in_fields(if_kept, if_removed)
     ]
     may_be_deleted = [ObjectName.of(item) for item in removing.pruned if item not in keeping.pruned]
-    surely_deleted = {write.name for write in keeping.pruned_unread}
+    surely_deleted = {write.name for write in keeping.unread_deletions}
     may_be_deleted += (
-        write.name for write in removing.pruned_unread if write.name not in surely_deleted
+        write.name for write in removing.unread_deletions if write.name not in surely_deleted
     )
 
     # In the cluster that `check --no-cluster` invents, the base shows all but Helm's apply method.
-    if may_lose_fields and not may_be_deleted and keeping.before.assumed_nodes:
+    if may_lose_fields and not may_be_deleted and keeping.before.invented_node_count:
         doubt = (
             "Helm 4 installs server-side, and Helm 3 does not: add --server-side or --client-side"
         )
@@ -89,8 +89,8 @@ def _rows_on_deletions(
     protected_by_option: dict[str, list[str]] = {}
     unprotected: list[str] = []
     for name in names:
-        if option := keeping.application_option(name, *ARGO_CD.keep):
-            protected_by_option.setdefault(option.word, []).append(str(name))
+        if option := keeping.application_option(name, *ARGO_CD.keep_options):
+            protected_by_option.setdefault(option.enabling_value, []).append(str(name))
         else:
             unprotected.append(str(name))
     for word, protected in protected_by_option.items():
@@ -117,9 +117,9 @@ def _knows_removals(plan: ApplyPlan, change: ManifestChange) -> bool:
     """
     base_keys = change.base.documents.keys() if change.base else set()
     stored = (target.before for target in plan.targets if target.before)
-    is_deployed_by_helm = any(plan.tool_of(item).keeps_releases for item in stored)
+    is_deployed_by_helm = any(plan.tool_of(item).remembers_releases for item in stored)
     return (
-        bool(plan.before.assumed_nodes)
+        bool(plan.before.invented_node_count)
         and base_keys <= change.manifests.documents.keys()
         and not is_deployed_by_helm
     )
@@ -127,10 +127,15 @@ def _knows_removals(plan: ApplyPlan, change: ManifestChange) -> bool:
 
 def _differ_in_fields(if_kept: Target, if_removed: Target) -> bool:
     """Return whether a workload differs between the plans, other than by losing its autoscaler."""
-    # `scaling` is set for an autoscaled workload. Its `why_off` says why the autoscaler does
+    # `scaling` is set for an autoscaled workload. Its `why_autoscaler_is_off` says why the autoscaler does
     # nothing after the apply, such as that it is deleted.
     if if_kept.scaling and if_removed.scaling:
-        has_same_replicas = if_kept.scaling.applied == if_removed.scaling.applied
-        if has_same_replicas and if_kept.scaling.why_off != if_removed.scaling.why_off:
+        has_same_replicas = (
+            if_kept.scaling.replicas_after_apply == if_removed.scaling.replicas_after_apply
+        )
+        if (
+            has_same_replicas
+            and if_kept.scaling.why_autoscaler_is_off != if_removed.scaling.why_autoscaler_is_off
+        ):
             return False
     return if_kept != if_removed

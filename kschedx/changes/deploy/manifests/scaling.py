@@ -46,13 +46,13 @@ class Scaling(Record):
 
     limits: ReplicaRange
     """The autoscaler, with its minimum and maximum."""
-    now: int
+    replicas_before_apply: int
     """The replicas before the apply; 0 for a new workload."""
-    applied: int
+    replicas_after_apply: int
     """The replicas right after the apply."""
-    final: int
+    final_replicas: int
     """The replicas once the autoscaler has reacted."""
-    why_off: str = ""
+    why_autoscaler_is_off: str = ""
     """A clause that says why the autoscaler does nothing after the apply; empty if it works."""
     cause: str = ""
     """A clause that says why the apply lowers the replicas; may be empty."""
@@ -60,41 +60,52 @@ class Scaling(Record):
     """The facts behind `cause`; None if there is no drop, or if the autoscaler is off."""
 
     @property
-    def dip(self) -> int | None:
+    def replicas_during_dip(self) -> int | None:
         """The replicas right after the apply, if they are fewer than before and at the end.
 
         None if the replicas do not dip.
         """
-        return self.applied if self.applied < min(self.now, self.final) else None
+        return (
+            self.replicas_after_apply
+            if self.replicas_after_apply < min(self.replicas_before_apply, self.final_replicas)
+            else None
+        )
 
     @property
-    def drops(self) -> bool:
+    def lowers_replicas(self) -> bool:
         """Whether the apply takes replicas away, for a while or for good."""
-        return self.dip is not None or (bool(self.why_off) and self.applied < self.now)
+        return self.replicas_during_dip is not None or (
+            bool(self.why_autoscaler_is_off)
+            and self.replicas_after_apply < self.replicas_before_apply
+        )
 
     @property
     def is_idle(self) -> bool:
         """Whether the workload has no pods until its autoscaler finds work for them."""
-        return self.now == 0 and self.applied == 0 and self.final > 0
+        return (
+            self.replicas_before_apply == 0
+            and self.replicas_after_apply == 0
+            and self.final_replicas > 0
+        )
 
     def describe_drop(self, name: ObjectName) -> str:
         """Return the clause that says how far the replicas drop."""
-        return f"{name} would drop from {self.now} to {format_count(self.applied, 'replica')}"
+        return f"{name} would drop from {self.replicas_before_apply} to {format_count(self.replicas_after_apply, 'replica')}"
 
     @property
     def clause_after_drop(self) -> str:
         """A clause on what follows the drop."""
-        if self.why_off:
-            return f"it stays there, because {self.why_off}"
-        return f"{self.limits.scaler} then has to scale it up again"
+        if self.why_autoscaler_is_off:
+            return f"it stays there, because {self.why_autoscaler_is_off}"
+        return f"{self.limits.autoscaler_text} then has to scale it up again"
 
     def describe_tested_replicas(self, subject: str) -> str:
         """Return a clause on why the workload `subject` is tested with `final`, not `applied`."""
-        replicas = format_count(self.final, "replica")
-        scaler = self.limits.scaler
+        replicas = format_count(self.final_replicas, "replica")
+        scaler = self.limits.autoscaler_text
         if self.is_idle:
             return f"{subject} is tested with {replicas}, because {scaler} scales it from 0"
-        verb = "sets" if self.dip is None else "returns to"
+        verb = "sets" if self.replicas_during_dip is None else "returns to"
         return f"{subject} is tested with the {replicas} that {scaler} {verb}"
 
 
@@ -113,20 +124,20 @@ class Scalers(Record, dict=True):
     def _deleted_keys(self) -> set[tuple[str, str]]:
         """The keys of the autoscalers that the change deletes."""
         scalers = (item for item in self.sync.pruned if isinstance(item, HorizontalPodAutoscaler))
-        return {ReplicaRange.of(item).key for item in scalers}
+        return {ReplicaRange.of(item).autoscaler_key for item in scalers}
 
     @cached_property
     def _scaler_by_workload(self) -> Mapping[tuple[str, str, str], ReplicaRange]:
         """The autoscaler of each workload, by the workload's kind, namespace and name."""
-        written_keys = {limits.key for limits in self._written_scalers}
+        written_keys = {limits.autoscaler_key for limits in self._written_scalers}
         stored = [
             limits
             for _, limits in stored_scalers(self.sync.stored)
-            if limits.key not in written_keys
+            if limits.autoscaler_key not in written_keys
         ]
         # If a workload has several, the last one wins. First come those that the change deletes,
         # then the others in the cluster, and then those in the manifests.
-        stored.sort(key=lambda limits: limits.key not in self._deleted_keys)
+        stored.sort(key=lambda limits: limits.autoscaler_key not in self._deleted_keys)
         return {
             (limits.kind, limits.namespace, limits.name): limits
             for limits in (*stored, *self._written_scalers)
@@ -165,8 +176,8 @@ class Scalers(Record, dict=True):
             applied = now
         # In the cluster that `check --no-cluster` invents, `now` comes from the old manifest. It
         # says nothing about the load, so the autoscaler has no reason to return to it.
-        if self.sync.stored.assumed_nodes and _replicas_in_manifest(
-            item, self.sync.manifests.written
+        if self.sync.stored.invented_node_count and _replicas_in_manifest(
+            item, self.sync.manifests.all_objects
         ):
             now = min(now, max(applied, limits.minimum))
         if why_off := self._why_off(limits, applied):
@@ -188,14 +199,14 @@ class Scalers(Record, dict=True):
 
     def _why_off(self, limits: ReplicaRange, applied: int) -> str:
         """Return why the autoscaler leaves the `applied` replicas alone; empty if it works."""
-        if limits.key in self._deleted_keys:
-            return f"the change deletes {limits.scaler}"
+        if limits.autoscaler_key in self._deleted_keys:
+            return f"the change deletes {limits.autoscaler_text}"
         if limits.paused:
-            return f"{limits.scaler} is paused"
+            return f"{limits.autoscaler_text} is paused"
         if not limits.scales_out and applied >= limits.minimum:
-            return f"{limits.scaler} does not scale out"
+            return f"{limits.autoscaler_text} does not scale out"
         if not applied and not limits.starts_from_zero:
-            return f"0 turns {limits.scaler} off"
+            return f"0 turns {limits.autoscaler_text} off"
         return ""
 
     def _keeps_replicas_without_field(self, before: Object) -> bool:
@@ -204,21 +215,21 @@ class Scalers(Record, dict=True):
         This is a guess for snapshots that do not show the owners of fields. If the stored number is
         not that of the last manifest, the autoscaler has set it, and so owns the field.
         """
-        owners = self.sync.owners(before)
+        owners = self.sync.field_owners(before)
         shows_owned_fields = owners.own is not None
         if not owners.server_side or shows_owned_fields:
             return False
         in_last_manifest = _replicas_in_manifest(before, self.sync.last_applied)
-        in_new_manifest = _replicas_in_manifest(before, self.sync.manifests.written)
+        in_new_manifest = _replicas_in_manifest(before, self.sync.manifests.all_objects)
         return in_new_manifest is None and in_last_manifest != replicas_of(before)
 
     def _cause_of_drop(self, before: Object) -> tuple[str, ReplicasReset]:
         """Return why the apply lowers the replicas, as a clause for the user and as facts."""
-        owners = self.sync.owners(before)
+        owners = self.sync.field_owners(before)
         tool = owners.deploy_tool
         # Helm compares with its last release, and the others with an annotation.
-        has_annotation = not tool.keeps_releases and not owners.server_side
-        stated = _replicas_in_manifest(before, self.sync.manifests.written)
+        has_annotation = not tool.remembers_releases and not owners.server_side
+        stated = _replicas_in_manifest(before, self.sync.manifests.all_objects)
         reset = ReplicasReset(before, stated, bool(owners.server_side), has_annotation)
         if stated is None:
             apply = "an apply" if owners.server_side else "a client-side apply"
@@ -236,4 +247,8 @@ def stored_scalers(cluster: Snapshot) -> Iterator[tuple[HorizontalPodAutoscaler,
 def _replicas_in_manifest(item: Object, manifests: Snapshot) -> object:
     """Return `spec.replicas` of the workload's manifest; None if there is no such value."""
     manifest = manifests.get(type(item), key_of(item))
-    return None if manifest is None else value_at(manifests.original(manifest), "spec.replicas")
+    return (
+        None
+        if manifest is None
+        else value_at(manifests.original_document(manifest), "spec.replicas")
+    )

@@ -94,9 +94,11 @@ class ManifestApply(Scenario, kw_only=True):
     """
 
     plan: ApplyPlan
-    refused: Mapping[ObjectName, tuple[CreationRefusal, ...]] = field(default_factory=dict)
+    refusals_by_workload: Mapping[ObjectName, tuple[CreationRefusal, ...]] = field(
+        default_factory=dict
+    )
     """The workloads whose pods the API server rejects, with the reasons."""
-    doubts: Mapping[ObjectName, CreationRefusal] = field(default_factory=dict)
+    possible_refusals: Mapping[ObjectName, CreationRefusal] = field(default_factory=dict)
     """The workloads whose pods the API server may or may not reject, with the first such reason."""
     rolling: tuple[Target, ...] = ()
     """The changed workloads that are rolled out too, after the new pods have been placed."""
@@ -115,7 +117,9 @@ class ManifestApply(Scenario, kw_only=True):
                 refused[target.shown_name] = tuple(certain.values())
             elif refusals:
                 doubts[target.shown_name] = refusals[0]
-        return cls(plane, cluster, plan=plan, refused=refused, doubts=doubts)
+        return cls(
+            plane, cluster, plan=plan, refusals_by_workload=refused, possible_refusals=doubts
+        )
 
     def simulate(self, choices: Choices | None = None) -> SimulatedApply:
         return SimulatedApply(self, run(self.control_plane, self.snapshot, self.change(), choices))
@@ -125,10 +129,10 @@ class ManifestApply(Scenario, kw_only=True):
         release = self.control_plane.server
         growing = list(self.simulated_targets(NEW, SCALED))
         written = (*self.plan.targets_without_new_pods, *growing)
-        claims = self.plan.manifests.objects.all(PersistentVolumeClaim).values()
+        claims = self.plan.manifests.applied_objects.all(PersistentVolumeClaim).values()
         admission = Admission(self.snapshot, release)
         bare_pods = [target.item for target in growing if isinstance(target.item, Pod)]
-        created = [target for target in growing if target.change == NEW]
+        created = [target for target in growing if target.difference == NEW]
         # A Job that is marked as new creates all its pods, and not only those that it has lost.
         jobs = [target for target in written if runs_to_completion(target.item)]
         new_owners = dict.fromkeys(target.owner for target in (*created, *jobs))
@@ -153,7 +157,7 @@ class ManifestApply(Scenario, kw_only=True):
         Targets whose pods are rejected or cannot be simulated are left out.
         """
         for target in self.plan.targets:
-            if target.change not in changes or target.shown_name in self.refused:
+            if target.difference not in changes or target.shown_name in self.refusals_by_workload:
                 continue
             if not target.why_not_simulated:
                 yield target
@@ -177,14 +181,14 @@ class SimulatedApply(Record, dict=True):
         A scale-down is such a change. For what new pods do to other workloads, see `effects_of`.
         """
         owners = {target.owner for target in self.plan.targets_without_new_pods}
-        reader = replace(self.result.reader, subjects=owners)
-        effects = map(reader.effect, sorted(owners & self.world.store.workloads.keys()))
+        reader = replace(self.result.effect_reader, target_workloads=owners)
+        effects = map(reader.effect_on, sorted(owners & self.world.store.workloads.keys()))
         # An effect has `disruptions` if something else has stopped its pods, such as a preemption.
         return tuple(effect for effect in effects if not effect.disruptions)
 
     @property
     def succeeds(self) -> bool:
-        return self.all_run(self.new_or_scaled)
+        return self.all_run(self.new_or_scaled_targets)
 
     def effects_of(self, owner: Owner) -> tuple[Effect, ...]:
         """Return what one workload's pods do to other workloads, over several orders of events."""
@@ -248,12 +252,12 @@ class SimulatedApply(Record, dict=True):
         return {live.key: target for target in self.targets for live in self.pods(target)}
 
     @property
-    def new_or_scaled(self) -> Iterator[Target]:
+    def new_or_scaled_targets(self) -> Iterator[Target]:
         """The simulated workloads that the manifests create or scale up."""
         return self.scenario.simulated_targets(NEW, SCALED)
 
     @property
-    def changed(self) -> Iterator[Target]:
+    def changed_targets(self) -> Iterator[Target]:
         """The simulated workloads whose rollouts are still to come."""
         return self.scenario.simulated_targets(CHANGED)
 
@@ -263,12 +267,12 @@ class SimulatedApply(Record, dict=True):
         return self.result.snapshot
 
     @cached_property
-    def rolled_out(self) -> SimulatedApply:
+    def with_rollouts(self) -> SimulatedApply:
         """The result of a second simulation that also rolls out the changed workloads.
 
         A change of only images is left out, because its pods need the same capacity as before.
         """
-        rolling = [target for target in self.changed if not changes_only_images(target)]
+        rolling = [target for target in self.changed_targets if not changes_only_images(target)]
         return replace(self.scenario, rolling=tuple(rolling)).simulate() if rolling else self
 
     @cached_property
@@ -276,11 +280,13 @@ class SimulatedApply(Record, dict=True):
         """The simulation in which to check the pods of new and scaled-up workloads.
 
         Normally this is `self`. If some new pods do not run, the rollouts may free capacity for
-        them. Then it is `rolled_out`, provided that all pods of the changed workloads run there.
+        them. Then it is `with_rollouts`, provided that all pods of the changed workloads run there.
         """
-        if self.all_run(self.new_or_scaled) or all(map(only_raises_resources, self.changed)):
+        if self.all_run(self.new_or_scaled_targets) or all(
+            map(only_raises_resources, self.changed_targets)
+        ):
             return self
-        return self.rolled_out if self.rolled_out.all_run(self.changed) else self
+        return self.with_rollouts if self.with_rollouts.all_run(self.changed_targets) else self
 
     def all_run(self, targets: Iterable[Target]) -> bool:
         """Return whether all pods of these workloads are created and become Ready."""
@@ -307,7 +313,9 @@ class SimulatedApply(Record, dict=True):
     @cached_property
     def proved_rollouts(self) -> Collection[ObjectName]:
         """The changed workloads whose current and later rollouts are certain to complete."""
-        return {target.shown_name for target in self.changed if self._is_certain_to_roll(target)}
+        return {
+            target.shown_name for target in self.changed_targets if self._is_certain_to_roll(target)
+        }
 
     def _is_certain_to_roll(self, target: Target) -> bool:
         workload = target.rollable
@@ -316,7 +324,9 @@ class SimulatedApply(Record, dict=True):
         )
         if workload is None or not is_simple_change:
             return False
-        return not self.may_miss_deadline(workload) and self.capacity_proof.proves(workload)
+        return not self.may_miss_deadline(workload) and self.capacity_proof.proves_completion(
+            workload
+        )
 
     def may_miss_deadline(self, item: Rollable) -> bool:
         """Return whether a workload's pods start so slowly that a rollout may miss its deadline."""
@@ -327,7 +337,7 @@ class SimulatedApply(Record, dict=True):
     @property
     def tests_arriving_pods(self) -> bool:
         """Whether there are few enough rollouts to test each with other pods arriving during it."""
-        return len(list(self.changed)) <= MAX_ROLLOUTS_WITH_ARRIVALS
+        return len(list(self.changed_targets)) <= MAX_ROLLOUTS_WITH_ARRIVALS
 
 
 def _refusals_of(
@@ -341,11 +351,11 @@ def _refusals_of(
     item = target.item
     cluster = admission.snapshot
     reporter = reporting_workload_of(target, cluster)
-    if target.change != SAME:
+    if target.difference != SAME:
         yield from plane.refusals.for_workload(item, admission, reporter)
         return
     if target.workload is not None and not target.why_not_simulated:
-        causes = workload_state(cluster, target.workload, admission.server).not_created
+        causes = workload_state(cluster, target.workload, admission.release).not_created
         yield from (cause for cause in causes if isinstance(cause, CreationRefusal))
     yield from filter(None, [plane.refusals.reported(reporter, item, cluster)])
 
@@ -371,16 +381,16 @@ def apply_non_workloads(plan: ApplyPlan, server: Release) -> Snapshot:
     Workloads, pods and volume claims are left out, because the simulation creates them.
     """
     cluster = plan.cluster
-    unread = {kind.name for kind in kinds.ALL if not cluster.read(kind.type_if_loaded)}
+    unread = {kind.name for kind in kinds.ALL if not cluster.was_read(kind.type_if_loaded)}
     # PodMetrics count as unread only if the metrics API has failed.
     unread.discard(PodMetrics.kind_name)
     snapshot = replace(
         cluster,
-        unread=cluster.unread | unread,
-        rewritten=plan.rewritten,
+        unreadable_kinds=cluster.unreadable_kinds | unread,
+        written_configs=plan.written_configs,
         may_gain_objects=plan.may_gain_objects,
     )
-    for kind, items in plan.manifests.objects.objects.items():
+    for kind, items in plan.manifests.applied_objects.objects.items():
         if kind not in _CREATED_IN_SIMULATION:
             written = (_object_after_write(item, plan, server) for item in items.values())
             snapshot = snapshot.with_objects(written)
@@ -396,13 +406,13 @@ def _object_after_write(manifest: Object, plan: ApplyPlan, server: Release) -> O
     if before is not None:
         write = plan.sync.write_of(manifest)
         # Without a written version, as when the deploy tool skips it, the object stays as it is.
-        return (write and write.after.typed) or before
+        return (write and write.after.typed_object) or before
     item = apply_defaults(manifest, server)
     if isinstance(item, PersistentVolume):
         # A new volume is Pending, but the volume controller makes it Available at once.
         return replace(item, status=PersistentVolumeStatus(phase="Available"))
-    # `assumed_nodes` is set only in the cluster that `check --no-cluster` invents.
-    if isinstance(item, Node) and plan.before.assumed_nodes:
+    # `invented_node_count` is set only in the cluster that `check --no-cluster` invents.
+    if isinstance(item, Node) and plan.before.invented_node_count:
         return _as_assumed_node(item, plan.before)
     return item
 

@@ -6,7 +6,7 @@ tool would, such as with a server-side apply. Each resulting `Write` has the obj
 the request, and the server's refusals.
 
 A "deployer" is the release, application or folder that a manifest belongs to. Of the tools, Helm
-`keeps_releases`.
+`remembers_releases`.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -72,15 +72,15 @@ class DryRunMethods(Record, dict=True):
         server_side = method.mode.merges_server_side(owners)
         if method.mode is ApplyMode.SERVER_SIDE_BY_DEFAULT:
             server_side = True
-        if tool.keeps_releases and owners.server_side is False:
+        if tool.remembers_releases and owners.server_side is False:
             server_side = False  # Helm takes over its own fields first, which a dry run cannot do
-        is_hook = bool(self.manifests.hook_rules.events(manifest.item))
+        is_hook = bool(self.manifests.hook_rules.trigger_events(manifest.metadata_object))
         return replace(
             method,
             tool=tool,
             mode=ApplyMode.of(server_side=server_side),
-            manager=tool.manager
-            or server_side_manager_of(self.stored.original(example) if example else None),
+            manager=tool.field_manager
+            or server_side_manager_of(self.stored.original_document(example) if example else None),
             forces_conflicts=not tool.stops_at_conflicts,
             added_metadata=None if is_hook else _metadata_added_by(tool, example),
         )
@@ -103,9 +103,9 @@ class DryRunMethods(Record, dict=True):
         for item in self.manifests.items:
             is_workload = isinstance(
                 item, APPLIED_WORKLOADS
-            ) and not self.manifests.hook_rules.events(item)
+            ) and not self.manifests.hook_rules.trigger_events(item)
             if is_workload and (old := self.stored.get(type(item), key_of(item))):
-                deployer = self.manifests.deployer(ObjectName.of(item).parts)
+                deployer = self.manifests.deployer(ObjectName.of(item).as_tuple)
                 workloads.setdefault(deployer.name, old)
         return workloads
 
@@ -132,19 +132,21 @@ class Sync(Record, dict=True):
     @property
     def last_applied(self) -> Snapshot:
         """The objects of the manifests that were applied last; empty if `base` is None."""
-        return self.base.written if self.base else Snapshot()
+        return self.base.all_objects if self.base else Snapshot()
 
-    def owners(self, item: Object) -> FieldOwners:
+    def field_owners(self, item: Object) -> FieldOwners:
         """Return who owns a stored object's fields, and whether its next apply is server-side."""
         owners = field_owners(item, self.stored)
-        manifest = self.manifests.documents.get(ObjectName.of(item).parts)
+        manifest = self.manifests.documents.get(ObjectName.of(item).as_tuple)
         method = self._method_for(manifest, item, owners.deploy_tool) if manifest else self.method
         return replace(owners, server_side=method.mode.merges_server_side(owners))
 
     def _options(self, manifest: Manifest, old: Object | None) -> ObjectOptions:
         """Return the options for the deploy tool that an object has, such as Argo CD's Replace."""
         last = self.base.documents.get(manifest.key) if self.base else None
-        return ObjectOptions(self.stored, old, manifest.item, last.item if last else None)
+        return ObjectOptions(
+            self.stored, old, manifest.metadata_object, last.metadata_object if last else None
+        )
 
     def _method_for(self, manifest: Manifest, old: Object | None, tool: DeployTool) -> WriteMethod:
         """Return how `tool` sends a manifest: with an apply or a replace, server-side or not.
@@ -152,12 +154,14 @@ class Sync(Record, dict=True):
         The object's options can ask for a server-side apply, unless the user has ruled that out.
         """
         options = self._options(manifest, old)
-        replaces = options.has(tool.replace)
+        replaces = options.has(tool.replace_option)
         method = replace(self.method, verb=Verb.REPLACE if replaces else Verb.APPLY)
         # In a real cluster, the owners of an object's fields show how Flux has applied it.
         is_flux = self.manifests.deployer(manifest.key).is_server_side
-        # So Flux's default is needed only without a cluster, which `assumed_nodes` stands for.
-        wants_server_side = options.has(tool.server_side) or (is_flux and self.stored.assumed_nodes)
+        # So Flux's default is needed only without a cluster, which `invented_node_count` stands for.
+        wants_server_side = options.has(tool.server_side_option) or (
+            is_flux and self.stored.invented_node_count
+        )
         if wants_server_side and method.mode is not ApplyMode.CLIENT_SIDE:
             mode = ApplyMode.of(server_side=not replaces)
             return replace(method, mode=mode, forces_conflicts=True)
@@ -182,7 +186,7 @@ class Sync(Record, dict=True):
         deployed = [
             manifest
             for manifest in documents
-            if self.manifests.hook_rules.is_deployed(manifest.item)
+            if self.manifests.hook_rules.is_deployed(manifest.metadata_object)
         ]
         in_order = sorted(deployed, key=lambda manifest: manifest.kind not in _POLICIES)
         writes = dict(self._write_all(in_order, server))
@@ -197,7 +201,7 @@ class Sync(Record, dict=True):
 
     def replay_writes(self, names: Collection[ObjectName]) -> dict[ObjectName, Write]:
         """Replay only the manifests with these names, and return their writes."""
-        documents = [self.manifests.documents[name.parts] for name in sorted(names)]
+        documents = [self.manifests.documents[name.as_tuple] for name in sorted(names)]
         return dict(self._write_all(documents, self._new_server()))
 
     @cached_property
@@ -212,7 +216,9 @@ class Sync(Record, dict=True):
                 cluster = cluster.without_object(type(item), key_of(item))
         server = Server(cluster, self.release)
         # Helm prunes only after it has applied the manifests. Other tools may prune first.
-        server.leaving = () if self.tool.keeps_releases else set(map(ObjectName.of, self.pruned))
+        server.leaving = (
+            () if self.tool.remembers_releases else set(map(ObjectName.of, self.pruned))
+        )
         # A tool creates CustomResourceDefinitions first, wherever they are in the files.
         definitions = [
             ObjectName(*key)
@@ -233,8 +239,8 @@ class Sync(Record, dict=True):
     def _write(self, manifest: Manifest, server: Server) -> Write | None:
         """Send one manifest to `server`. Return None if an option makes the tool skip it."""
         named = as_named(manifest)
-        item = manifest.item
-        old = server.stored(named)
+        item = manifest.metadata_object
+        old = server.find_stored(named)
         tool = deployer_of(old, self.stored).deploy_tool if old else UNKNOWN_TOOL
         if tool is UNKNOWN_TOOL and not isinstance(old, APPLIED_WORKLOADS):
             tool = self.tool
@@ -242,7 +248,7 @@ class Sync(Record, dict=True):
         last = self.base.documents.get(manifest.key) if self.base else None
         options = self._options(manifest, old)
         # With these options, the tool skips an object that exists or was applied before.
-        if (old or last) and options.has(*tool.ignore, tool.create_only):
+        if (old or last) and options.has(*tool.ignore_options, tool.create_only_option):
             return None
         method = self._method_for(manifest, old, tool)
         is_flux = self.manifests.deployer(manifest.key).is_server_side
@@ -252,7 +258,7 @@ class Sync(Record, dict=True):
             drops_unknown_fields=is_flux and _is_converted_by_flux(manifest),
         )
         # With --dry-run=server, the request is also tried on the real API server.
-        if self.stored.dry_runs is not None:
+        if self.stored.dry_run_answers is not None:
             method = replace(method, dry_run_method=self._senders.method_for(manifest, old, method))
         # Try an update, unless the object is a hook that the tool deletes before each run.
         if not self.manifests.hook_rules.deletes_first(item):
@@ -262,7 +268,9 @@ class Sync(Record, dict=True):
                 refusal.fault is ValidationFault.COMBINATION
                 for refusal in write.validation.refusals
             )
-            recreates = options.has(tool.force) and (cannot_update or method.verb is Verb.REPLACE)
+            recreates = options.has(tool.force_option) and (
+                cannot_update or method.verb is Verb.REPLACE
+            )
             if not recreates:
                 return write
         # The tool deletes the object and creates it again.
@@ -277,12 +285,14 @@ def as_named(manifest: Manifest) -> RequestedObject:
     value = manifest.value
     if kind.name == Node.kind_name:  # otherwise a manifest could add a node with any capacity
         value = {key: part for key, part in value.items() if key != "status"}
-    return RequestedObject(kind, manifest.item.name, manifest.item.namespace, value)
+    return RequestedObject(
+        kind, manifest.metadata_object.name, manifest.metadata_object.namespace, value
+    )
 
 
 def recreated_claims(writes: Iterable[Write], stored: Snapshot) -> list[PersistentVolumeClaim]:
     """Return the stored PersistentVolumeClaims that the writes delete and create again."""
-    created = (write.after.typed for write in writes if write.before.typed is None)
+    created = (write.after.typed_object for write in writes if write.before.typed_object is None)
     keys = (key_of(item) for item in created if isinstance(item, PersistentVolumeClaim))
     return [claim for key in keys if (claim := stored.get(PersistentVolumeClaim, key))]
 

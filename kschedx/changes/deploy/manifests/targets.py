@@ -55,7 +55,7 @@ def find_targets(sync: Sync, others: Iterable[Target] = ()) -> tuple[Target, ...
     workloads = [
         _target_of_manifest(manifest, sync)
         for kind in KINDS_WITH_PODS
-        for manifest in manifests.objects.all(kind).values()
+        for manifest in manifests.applied_objects.all(kind).values()
     ]
     workloads = list(_with_referenced_templates(workloads, sync.stored))
     workloads = [
@@ -66,11 +66,11 @@ def find_targets(sync: Sync, others: Iterable[Target] = ()) -> tuple[Target, ...
     workloads += (*_next_jobs(sync), *others)
     positions = {
         (kind.kind_name, key): position
-        for position, (kind, key) in enumerate(manifests.written.sources)
+        for position, (kind, key) in enumerate(manifests.all_objects.sources)
     }
 
     def sort_key(target: Target) -> tuple[int, int]:
-        _phase, wave = manifests.wave(target.shown_name.parts)
+        _phase, wave = manifests.sync_phase_and_wave(target.shown_name.as_tuple)
         return wave, positions.get(_kind_and_key(target.shown_name), 0)
 
     return tuple(sorted(workloads, key=sort_key))
@@ -94,7 +94,7 @@ def _with_referenced_templates(written: list[Target], stored: Snapshot) -> Itera
         item = target.workload and with_referenced_template(target.workload, after)
         # A stored workload whose template stays the same takes neither branch, and is dropped.
         if item is not None and item != target.item:
-            yield replace(target, item=item, change=difference_of(target.before, item))
+            yield replace(target, item=item, difference=difference_of(target.before, item))
         elif target.owner in place_by_owner:
             yield target
 
@@ -108,14 +108,14 @@ def _add_reloader_restarts(written: list[Target], sync: Sync) -> list[Target]:
     cluster = sync.stored.with_objects(workloads_of(written))
     for write in filter(changes_data, sync.writes.values()):
         for item in workloads_reloaded_by(write, cluster):
-            place = sync.manifests.documents[write.name.parts].source
+            place = sync.manifests.documents[write.name.as_tuple].source
             target = by_owner.get(Owner.of(item))
             if target is None:
                 target = Target(item, item, ObjectName.of(item), place, SAME)
-            if target.change in (SAME, SCALED):
+            if target.difference in (SAME, SCALED):
                 restarted = with_restart_annotation(item)
                 by_owner[target.owner] = replace(
-                    target, item=restarted, change=CHANGED, reloaded_for=write.name
+                    target, item=restarted, difference=CHANGED, reloaded_for=write.name
                 )
     return list(by_owner.values())
 
@@ -135,12 +135,12 @@ def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
     problems = write.validation.refusals if write else []
     # COMBINATION: a value conflicts with the stored object, or with the workload's other settings.
     refused = tuple(problem for problem in problems if problem.fault is ValidationFault.COMBINATION)
-    if write is None or write.before.typed is None or before is None:
+    if write is None or write.before.typed_object is None or before is None:
         # The object is new, or the tool deletes it and creates it again.
         item = apply_defaults(manifest, sync.release)
-        if isinstance(item, Workload) and write and isinstance(write.after.typed, Workload):
-            item = item.with_templates_of(write.after.typed)
-        return Target(item, None, name, place, NEW, refused, replaces=before)
+        if isinstance(item, Workload) and write and isinstance(write.after.typed_object, Workload):
+            item = item.with_templates_of(write.after.typed_object)
+        return Target(item, None, name, place, NEW, refused, replaced_object=before)
     # An update gives no new pod to a bare pod, nor to a Job if the update is refused.
     keeps_pods = runs_to_completion(before) and (problems or isinstance(before, Pod))
     item = write.item if write.changes_spec and not keeps_pods else before
@@ -152,9 +152,13 @@ def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
         place,
         difference_of(before, item),
         refused,
-        overwrites=tuple(field.removeprefix("spec.") for field in write.validation.overwrites),
+        overwritten_fields=tuple(
+            field.removeprefix("spec.") for field in write.validation.overwritten_fields
+        ),
         # The name of the apply that fails on the conflict, such as "helm upgrade"; empty if none.
-        conflicts=sync.owners(before).deploy_tool.stops_at_conflicts if has_conflict else "",
+        conflicting_command=sync.field_owners(before).deploy_tool.stops_at_conflicts
+        if has_conflict
+        else "",
     )
 
 
@@ -180,13 +184,13 @@ def _apply_autoscaler(target: Target, scalers: Scalers) -> Target:
     before = target.before
     if not isinstance(item, Scalable):
         return target
-    scaling = scalers.scaling(item, before or target.replaces)
-    if scaling is None or scaling.final == item.replicas:
+    scaling = scalers.scaling(item, before or target.replaced_object)
+    if scaling is None or scaling.final_replicas == item.replicas:
         return replace(target, scaling=scaling)
-    sized: Object = item.with_replicas(scaling.final)
+    sized: Object = item.with_replicas(scaling.final_replicas)
     if before is not None and sized == before:
         sized = before  # `difference_of` and others recognize an unchanged workload by identity
-    return replace(target, item=sized, change=difference_of(before, sized), scaling=scaling)
+    return replace(target, item=sized, difference=difference_of(before, sized), scaling=scaling)
 
 
 def _next_jobs(sync: Sync) -> Iterator[Target]:
@@ -196,11 +200,11 @@ def _next_jobs(sync: Sync) -> Iterator[Target]:
             continue
         write = sync.write_of(manifest)
         cron_job = manifest
-        if write and write.after.typed and not isinstance(write, Refused):
+        if write and write.after.typed_object and not isinstance(write, Refused):
             # The merged version also has the fields that only the cluster states.
-            cron_job = cast("CronJob", write.after.typed)
+            cron_job = cast("CronJob", write.after.typed_object)
         job = apply_defaults(cron_job.next_run(), sync.release)
-        job = with_unread_fields_of(job, cron_job, sync.stored.as_read or sync.stored)
+        job = with_unread_fields_of(job, cron_job, sync.stored.before_changes or sync.stored)
         place = sync.manifests.source(manifest)
         stored = sync.stored.get(CronJob, key_of(manifest))
         yield Target(job, None, ObjectName.of(manifest), place, NEW, stored_cron_job=stored)

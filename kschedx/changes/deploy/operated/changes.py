@@ -76,7 +76,7 @@ Each of them takes a simulation.
 def resource_changes(sync: Sync) -> tuple[ResourceChange, ...]:
     """Compare the manifests' custom resources with the cluster. Return a change for each whole."""
     groups: dict[tuple[str, OperatorResource], list[CustomResource]] = {}
-    for item in custom_resources_in(sync.manifests.objects):
+    for item in custom_resources_in(sync.manifests.applied_objects):
         groups.setdefault((item.namespace, whole_of(item)), []).append(item)
     planner = _Planner(sync)
     return tuple(planner.plan(whole, written) for (_, whole), written in groups.items())
@@ -124,7 +124,9 @@ class _Planner:
         in_order = sorted(written, key=lambda item: (is_same(item), item.kind != whole.kind))
         change = ResourceChange(tuple(in_order))
         sets = pod_sets_of(list(new.values()), whole)
-        old_sets = {pod_set.prefix: pod_set for pod_set in pod_sets_of(list(old.values()), whole)}
+        old_sets = {
+            pod_set.name_prefix: pod_set for pod_set in pod_sets_of(list(old.values()), whole)
+        }
         pods = self._existing_pods(whole, written[0], sets)
         metadata = ObjectMeta(name=whole.name, namespace=namespace)
         empty = NamedPods(metadata=metadata, group=whole.group, resource_kind=whole.kind, pods=())
@@ -143,7 +145,7 @@ class _Planner:
         unchanged = all(map(is_same, written)) and not resumes
         if not unchanged and (refused := _first_refused_request(sets)):
             return replace(
-                change, refused=refused, difference_without_target=CHANGED if old else NEW
+                change, refused_field=refused, difference_without_target=CHANGED if old else NEW
             )
         pause_gap = f"{pause}, so the change is not rolled out" if pause else ""
         if gap := pause_gap or why_pods_are_unknown(written, sets, old_sets, has_pods=bool(pods)):
@@ -164,7 +166,7 @@ class _Planner:
         if unchanged and exists:
             return change
         if is_run:
-            return self._plan_run(change, empty, new[change.shown], pods)
+            return self._plan_run(change, empty, new[change.shown_name], pods)
         # KubeVirt derives the requests of a VirtualMachine that states none, so it has a best case
         # too.
         if not pods and (stage := stage_of_machine_without_requests(sets)):
@@ -190,7 +192,7 @@ class _Planner:
     ) -> list[Pod]:
         """Return the cluster's pods of `whole`. `resource` is its manifest or that of a part."""
         # If the snapshot lacks a pod's StatefulSet, only the set's name links the pod to `whole`.
-        stateful_sets = [Owner(StatefulSet.kind_name, "", pod_set.prefix) for pod_set in sets]
+        stateful_sets = [Owner(StatefulSet.kind_name, "", pod_set.name_prefix) for pod_set in sets]
         owners: list[OperatorResource | Owner] = [
             whole,
             *stateful_sets,
@@ -216,7 +218,7 @@ class _Planner:
             # A pod that is not in the workload is a helper, such as a connection pooler.
             if pod.name in names and (resources := operators_of_pod(pod, self._cluster)):
                 kinds_with_pods.add(resources[0].kind)
-        known_kinds = {pod_set.place.resource.kind for pod_set in sets}
+        known_kinds = {pod_set.resource_part.resource.kind for pod_set in sets}
         # If a pod belongs to a kind of resource that no set comes from, that part was not read.
         if kinds_with_pods <= known_kinds:
             return self._plan_rollout(change, before, old_sets, sets)
@@ -225,7 +227,7 @@ class _Planner:
 
     def _child_resources(self, item: CustomResource) -> Iterator[OperatorResource]:
         """Yield the resources that own pods on behalf of `item`, such as a RayJob's RayCluster."""
-        child = ResourcePart(item).rules.child
+        child = ResourcePart(item).pod_rules.child_resource
         if not child:
             return
         group, kind, suffix_pattern = child
@@ -284,7 +286,7 @@ class _Planner:
 
         Only a new image or version is sure to reach the pods. The parts may override anything else.
         """
-        old = old_sets.get(pod_set.prefix)
+        old = old_sets.get(pod_set.name_prefix)
         old_without_image = old and replace(old, image="", version="")
         new_without_image = replace(pod_set, image="", version="")
         if any(
@@ -300,7 +302,7 @@ class _Planner:
         """Return the resource as the cluster stores it after its manifest is applied."""
         stored = self._cluster.get(type(item), key_of(item))
         write = self._sync.write_of(item)
-        new = write.after.typed if write else None
+        new = write.after.typed_object if write else None
         if stored is None or not isinstance(new, CustomResource):
             return stored or item
         annotations = {**new.metadata.annotations, **item.metadata.annotations}
@@ -316,11 +318,11 @@ class _Planner:
     ) -> ResourceChange:
         """Apply the change to the running pods, and add or remove pods as the replicas ask."""
         kept_sets = [pod_set for pod_set in sets if pod_set.replicas]
-        kept_prefixes = {pod_set.prefix for pod_set in kept_sets}
+        kept_prefixes = {pod_set.name_prefix for pod_set in kept_sets}
         removed_sets = [
             old_set
             for old_set in old_sets.values()
-            if old_set.replicas and old_set.prefix not in kept_prefixes
+            if old_set.replicas and old_set.name_prefix not in kept_prefixes
         ]
         if removed_sets and not kept_sets:
             return replace(change, gap="the removal of all its pods is not simulated")
@@ -333,7 +335,7 @@ class _Planner:
         # The set of each pod, by the pod's name, for the sets that change or grow.
         set_by_pod: dict[str, PodSet] = {}
         for pod_set in sets:
-            old = old_sets.get(pod_set.prefix)
+            old = old_sets.get(pod_set.name_prefix)
             members = _pods_in_set(workload, pod_set)
             updated = {
                 pod.name: pod.with_template(changed_template(pod.template, old, pod_set))
@@ -392,7 +394,7 @@ class _Planner:
         # last. Sorting by length puts "db-9" before "db-10".
         members = sorted(
             _pods_in_set(workload, pod_set),
-            key=lambda pod: (-replacement.rank_of(pod.labels), len(pod.name), pod.name),
+            key=lambda pod: (-replacement.role_index_of(pod.labels), len(pod.name), pod.name),
         )
         surplus = set() if stateful_sets else {pod.name for pod in members[pod_set.replicas :]}
         self._used_pod_keys.update(f"{workload.namespace}/{pod.name}" for pod in members)
@@ -426,12 +428,12 @@ class _Planner:
         pods_per_role: Counter[str] = Counter()
         for pod_set in sets:
             members = [pod for pod in running if pod_set.contains_pod(pod.name, pod.labels)]
-            old = old_sets.get(pod_set.prefix)
+            old = old_sets.get(pod_set.name_prefix)
             if old is not None and not old.replicas:
                 old = None  # this set had no pods, so another set has made the members
             nodes = None  # None means that the scheduler chooses the nodes
             # `tied_to` is set if selected nodes or disks decide where the pods go.
-            if pod_set.place.rules.tied_to:
+            if pod_set.resource_part.pod_rules.tied_to:
                 nodes, members = tied_nodes(pod_set, members, self._cluster)
             pods_per_role[pod_set.role] += pod_set.replicas if nodes is None else len(nodes)
             templates = [PodTemplate(metadata=pod.metadata, spec=pod.spec) for pod in members]
@@ -460,7 +462,7 @@ class _Planner:
         if not new_pods:
             return change
         # The unary plus drops the roles that have no pods.
-        change = replace(change, set_by_pod=set_by_pod, sizes=+pods_per_role)
+        change = replace(change, set_by_pod=set_by_pod, pod_counts_by_role=+pods_per_role)
         return self._with_target(change, replace(empty, pods=tuple(new_pods)), None, NEW)
 
     def _with_target(
@@ -470,8 +472,10 @@ class _Planner:
         before: NamedPods | None,
         difference: WorkloadDifference,
     ) -> ResourceChange:
-        place = self._manifests.source(change.written[0])
-        return replace(change, target=Target(workload, before, change.shown, place, difference))
+        place = self._manifests.source(change.written_resources[0])
+        return replace(
+            change, target=Target(workload, before, change.shown_name, place, difference)
+        )
 
     def _make_pods(
         self, change: ResourceChange, pod_set: PodSet, number: int, example: PodTemplate | None
@@ -481,7 +485,7 @@ class _Planner:
         The pods copy the template `example` without its volume claims. If `example` is None, their
         template is derived from the resource. A `number` below 1 gives no pods.
         """
-        resource = pod_set.place.resource
+        resource = pod_set.resource_part.resource
         template = pod_set.template
         if example is not None:
             volumes = tuple(
@@ -498,12 +502,15 @@ class _Planner:
             change = replace(
                 change,
                 gap=f"only {MAX_SET_SIZE:,} of its new pods were simulated",
-                unsimulated={**change.unsimulated, pod_set.prefix: number - MAX_SET_SIZE},
+                unsimulated_pod_counts={
+                    **change.unsimulated_pod_counts,
+                    pod_set.name_prefix: number - MAX_SET_SIZE,
+                },
             )
         api_version = BY_TYPE[type(resource)].api_version
         owner = OwnerReference(resource.kind, resource.name, "", api_version, controller=True)
-        ordinals = count(pod_set.place.rules.first_number)
-        keys = (f"{resource.namespace}/{pod_set.prefix}-{ordinal}" for ordinal in ordinals)
+        ordinals = count(pod_set.resource_part.pod_rules.first_ordinal)
+        keys = (f"{resource.namespace}/{pod_set.name_prefix}-{ordinal}" for ordinal in ordinals)
         unused_keys = (key for key in keys if key not in self._used_pod_keys)
         new_keys = list(islice(unused_keys, max(0, min(number, MAX_SET_SIZE))))
         self._used_pod_keys.update(new_keys)
@@ -531,4 +538,4 @@ def _pods_outside_shrinking_sets(
 
 def _first_refused_request(sets: Sequence[PodSet]) -> InvalidField | None:
     """Return the first resource request that the operator's webhook refuses; None if none is."""
-    return next(filter(None, (refused_request(pod_set.place) for pod_set in sets)), None)
+    return next(filter(None, (refused_request(pod_set.resource_part) for pod_set in sets)), None)

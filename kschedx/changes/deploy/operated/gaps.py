@@ -24,12 +24,12 @@ from kschedx.model.ecosystem.pod_replacement import PARENT_RESOURCES
 from kschedx.model.snapshot.custom_resources import CustomResource
 
 SetsByPrefix = Mapping[str, PodSet]
-"""Pod sets by their `prefix`, which is the name of their pods without the number."""
+"""Pod sets by their `name_prefix`, which is the name of their pods without the number."""
 
 
 def shrinks(pod_set: PodSet, old_sets: SetsByPrefix) -> bool:
     """Return whether the set has fewer replicas than before. A new set does not shrink."""
-    return pod_set.replicas < old_sets.get(pod_set.prefix, pod_set).replicas
+    return pod_set.replicas < old_sets.get(pod_set.name_prefix, pod_set).replicas
 
 
 def why_pods_are_unknown(
@@ -49,16 +49,16 @@ def why_pods_are_unknown(
         if QUEUE_LABEL in item.metadata.labels:
             return "Kueue decides when its pods are created"
     for pod_set in sets:
-        place = pod_set.place
-        rules = place.rules
+        place = pod_set.resource_part
+        rules = place.pod_rules
         for invalid in invalid_fields(place):
             return f"the value of {invalid} is not valid"
         for name in overriding_fields(place):
             return f"its {name} is not modelled"
         if reason := _why_shrinking_is_unknown(pod_set, old_sets):
             return reason
-        inherits = rules.own_template and place.value(rules.own_template) is None
-        if inherits and not pod_set.inherited and not has_pods:
+        inherits = rules.own_template_path and place.value(rules.own_template_path) is None
+        if inherits and not pod_set.inherited_parts and not has_pods:
             kind = PARENT_RESOURCES[place.resource.group, place.resource.kind][0]
             return f"it inherits its placement from a {kind} that was not read"
     return ""
@@ -66,15 +66,15 @@ def why_pods_are_unknown(
 
 def _why_shrinking_is_unknown(pod_set: PodSet, old_sets: SetsByPrefix) -> str:
     """Return why it is unknown what the operator does with a smaller set; empty if it is known."""
-    old = old_sets.get(pod_set.prefix, pod_set)
-    place = pod_set.place
+    old = old_sets.get(pod_set.name_prefix, pod_set)
+    place = pod_set.resource_part
     if (
         pod_set.replicas
         and shrinks(pod_set, old_sets)
-        and not place.resource.owner_kind.scales_down
+        and not place.resource.owner_kind.can_scale_down
     ):
         return NO_SCALE_DOWN
-    loses_shards = place.rules.may_keep_shards and pod_set.shards < old.shards
+    loses_shards = place.pod_rules.may_keep_shards and pod_set.shards < old.shards
     shards_grow = pod_set.replicas // pod_set.shards > old.replicas // old.shards
     if loses_shards and (shards_grow or pod_set.spec != old.spec):
         return "its operator may delete or keep the shards that it removes"
@@ -88,14 +88,16 @@ def why_partly_modelled(sets: Sequence[PodSet], old_sets: SetsByPrefix, pods: Se
     the resource has it both before and after the change, and one of the running `pods` shows it.
     """
     for pod_set in sets:
-        new_additions = set(unknown_additions(pod_set.place, pod_set.spec))
+        new_additions = set(unknown_additions(pod_set.resource_part, pod_set.spec))
         running = next((pod for pod in pods if pod_set.contains_pod(pod.name, pod.labels)), None)
-        old = old_sets.get(pod_set.prefix, pod_set)
-        if running and (names := fields_left_out(running, old_sets.get(pod_set.prefix), pod_set)):
+        old = old_sets.get(pod_set.name_prefix, pod_set)
+        if running and (
+            names := fields_left_out(running, old_sets.get(pod_set.name_prefix), pod_set)
+        ):
             return f"a change of its field {names[0]} is not modelled"
-        for name in overriding_fields(old.place):
+        for name in overriding_fields(old.resource_part):
             return f"its former {name} is not modelled"
-        old_additions = set(unknown_additions(old.place, old.spec))
+        old_additions = set(unknown_additions(old.resource_part, old.spec))
         shown_by_pod = new_additions & old_additions if running else set()
         if old.spec.get(SPREAD) != pod_set.spec.get(SPREAD):
             # The pod's spread constraints are replaced, and lose what the operator has added.

@@ -75,7 +75,9 @@ def changed_template(template: PodTemplate, old: PodSet | None, new: PodSet) -> 
             is_changed = old_value != new_value
         if is_changed:
             # The operator drops its own default as soon as the resource states the setting.
-            if not old_value and (default := new.place.rules.default_of(setting, in_pod)):
+            if not old_value and (
+                default := new.resource_part.pod_rules.default_of(setting, in_pod)
+            ):
                 old_value = default
             spec = with_value(spec, setting, _merge_setting(setting, in_pod, old_value, new_value))
     for group in ("containers", "initContainers"):
@@ -129,20 +131,22 @@ def changed_fields(
     if old_resources != new_resources:
         yield from pod_set.fields_for_pod_path(("containers", RESOURCES))
     for scalar in (Scalar.IMAGE, Scalar.VERSION):
-        yield from pod_set.top.fields(pod_set.top.path_of_scalar(scalar))
+        yield from pod_set.top.fields_at(pod_set.top.path_of_scalar(scalar))
 
 
 def _pod_lacks_setting(setting: str, in_pod: Any, new: PodSet) -> bool:
     """Return whether a pod's value of a setting, `in_pod`, lacks something that `new` asks for."""
     wanted = value_at(new.spec, setting)
-    generated = new.place.rules.anti_affinity  # the term that the operator adds by itself
+    generated = (
+        new.resource_part.pod_rules.anti_affinity
+    )  # the term that the operator adds by itself
     # `tied_to` is set if the operator, and not the scheduler, decides the nodes of the pods.
-    if setting == "affinity.nodeAffinity" and new.place.rules.tied_to:
+    if setting == "affinity.nodeAffinity" and new.resource_part.pod_rules.tied_to:
         # The set's affinity selects the nodes, whereas a pod's affinity may only name its node.
         return False
     if generated is not None and not generated.in_every_pod:
         # A running pod may lack the generated term, so compare only what the resource states.
-        wanted = value_at(with_placement_of((*new.inherited, new.place), {}), setting)
+        wanted = value_at(with_placement_of((*new.inherited_parts, new.resource_part), {}), setting)
         generated = None
     if setting != ANTI_AFFINITY or generated is None:
         return bool(wanted) and not _contains(in_pod, wanted)
@@ -150,7 +154,9 @@ def _pod_lacks_setting(setting: str, in_pod: Any, new: PodSet) -> bool:
     # topology keys are compared.
     present_keys = _required_topology_keys(in_pod)
     wanted_keys = _required_topology_keys(wanted)
-    if new.place.value(generated.type):  # the resource says whether that term is required
+    if new.resource_part.value(
+        generated.type_path
+    ):  # the resource says whether that term is required
         return present_keys != wanted_keys
     return not present_keys >= wanted_keys
 
@@ -204,11 +210,14 @@ def _update_containers(
         if name in unmatched:
             before = None if old is None else old_by_name.get(name, {})
             stated = unmatched.pop(name)
-            if old is None and stated.get(RESOURCES) == new.place.rules.default_resources:
+            if (
+                old is None
+                and stated.get(RESOURCES) == new.resource_part.pod_rules.default_resources
+            ):
                 stated = with_value(stated, RESOURCES, None)  # the manifest states no resources
             changed = _update_container(container, before, stated)
             is_main = group == "containers" and index == main_container_index(
-                in_pod, new.place.rules
+                in_pod, new.resource_part.pod_rules
             )
             result.append(_with_selected_image(changed, old, new) if is_main else changed)
         # A container that only the old set states is dropped. One that neither states stays.
@@ -230,8 +239,8 @@ def _stated_containers(
     stated = pod_set.spec.get(group, [])
     names = [container.get("name", "") for container in stated]
     if group == "containers" and in_pod:
-        stated_main = main_container_index(stated, pod_set.place.rules)
-        running_main = main_container_index(in_pod, pod_set.place.rules)
+        stated_main = main_container_index(stated, pod_set.resource_part.pod_rules)
+        running_main = main_container_index(in_pod, pod_set.resource_part.pod_rules)
         if all(names[stated_main] != container.get("name") for container in in_pod):
             # The operator has chosen the name of the main container.
             names[stated_main] = in_pod[running_main].get("name", "")
@@ -295,7 +304,7 @@ def with_image_like(template: PodTemplate, running: PodTemplate, pod_set: PodSet
     An image or a version that the resource states takes precedence.
     """
     spec = as_document(template.spec)
-    rules = pod_set.place.rules
+    rules = pod_set.resource_part.pod_rules
     containers = spec["containers"]
     running_containers = as_document(running.spec)["containers"]
     index = main_container_index(containers, rules)

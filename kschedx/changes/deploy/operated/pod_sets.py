@@ -62,13 +62,17 @@ def tied_nodes(
     """
     if not pods.replicas:
         return [], []
-    place = pods.place  # the part of the custom resource that describes the set
+    place = pods.resource_part  # the part of the custom resource that describes the set
     nodes = sorted(cluster.all(Node).values(), key=lambda node: node.name)
-    on_disks = place.rules.tied_to == "disks"
+    on_disks = place.pod_rules.tied_to == "disks"
     if on_disks:
         # Rook skips the nodes that are cordoned or that its placement rules exclude, and leaves
         # their OSDs alone.
-        places = (ResourcePart(place.resource, place.rules.shared_part), *pods.inherited, place)
+        places = (
+            ResourcePart(place.resource, place.pod_rules.shared_part),
+            *pods.inherited_parts,
+            place,
+        )
         pods = replace(pods, spec=with_placement_of(places, {}))
         nodes = [node for node in nodes if not node.spec.unschedulable]
     is_for_named_node = place.field == STORAGE_NODES
@@ -97,7 +101,7 @@ def nodes_without_pods(nodes: Sequence[str], members: Sequence[Pod]) -> list[str
 def tied_template(pods: PodSet, template: PodTemplate, node: str) -> PodTemplate:
     """Return `template` for a tied set's pod on `node`. An empty name stands for any node."""
     spec = template.spec
-    if pods.place.rules.tied_to == "nodes":
+    if pods.resource_part.pod_rules.tied_to == "nodes":
         # These pods get the same automatic tolerations as those of a DaemonSet.
         spec = replace(spec, tolerations=all_tolerations(_as_daemon_set(template)))
     affinity = pin_to_node(node, spec.affinity) if node else spec.affinity

@@ -33,18 +33,18 @@ _NO_CONTROLLER: Final = "the way in which its operator replaces running pods is 
 class ResourceChange(Record):
     """What the manifests change about one custom resource, together with its parts."""
 
-    written: tuple[CustomResource, ...]
+    written_resources: tuple[CustomResource, ...]
     """The manifests of the resource and of its parts. Findings are reported for the first one."""
     target: Target | None = None
     """The resource's pods as a workload; None if it has none, or they cannot be derived."""
     set_by_pod: Mapping[str, PodSet] = field(default_factory=dict)
     """The set of each pod that is new or changes, by the pod's name."""
-    sizes: Mapping[str, int] = field(default_factory=dict)
+    pod_counts_by_role: Mapping[str, int] = field(default_factory=dict)
     """The wanted number of pods of each role, such as "mon".
 
     It is only filled in if `target` has just the new pods, without the running pods that stay.
     """
-    unsimulated: Mapping[str, int] = field(default_factory=dict)
+    unsimulated_pod_counts: Mapping[str, int] = field(default_factory=dict)
     """The number of new pods beyond `MAX_SET_SIZE`, by the prefix of their set."""
     rollout_triggers: tuple[ResourceField, ...] = ()
     """The fields that start a rollout."""
@@ -64,12 +64,12 @@ class ResourceChange(Record):
     """The field that stops some or all pods for now, such as "spec.suspend: true"."""
     difference_without_target: WorkloadDifference = SAME
     """Whether to report the resource as new, changed or the same if it has no target or stages."""
-    refused: InvalidField | None = None
+    refused_field: InvalidField | None = None
     """The field that the operator's webhook refuses."""
 
     @property
     def is_new(self) -> bool:
-        return bool(self.stages) or (self.target is not None and self.target.change == NEW)
+        return bool(self.stages) or (self.target is not None and self.target.difference == NEW)
 
     @property
     def is_rollout_known_only_from_source(self) -> bool:
@@ -77,13 +77,13 @@ class ResourceChange(Record):
 
         The simulated controller was then never compared with the real operator.
         """
-        item = self.target.item if self.target and self.target.change == CHANGED else None
+        item = self.target.item if self.target and self.target.difference == CHANGED else None
         return isinstance(item, NamedPods) and basis_of(item) is Basis.SOURCE
 
     @property
-    def shown(self) -> ObjectName:
+    def shown_name(self) -> ObjectName:
         """The name under which findings about this change are reported."""
-        return ObjectName.of(self.written[0])
+        return ObjectName.of(self.written_resources[0])
 
     @property
     def why_unchecked(self) -> str:
@@ -94,8 +94,10 @@ class ResourceChange(Record):
     def unchecked_headline(self) -> str:
         """A clause that says how much is not checked, for the reason in `why_unchecked`."""
         if self.deleted and not self.gap:
-            return f"the rollout of {self.shown} is not checked"
-        return f"{self.shown} is {'only partly' if self.stages or self.target else 'not'} checked"
+            return f"the rollout of {self.shown_name} is not checked"
+        return (
+            f"{self.shown_name} is {'only partly' if self.stages or self.target else 'not'} checked"
+        )
 
     def count_peer_pods(self, fine: Collection[str]) -> tuple[int, str]:
         """Return the total and the noun for a phrase such as "1 of 3 mon pods".
@@ -106,14 +108,14 @@ class ResourceChange(Record):
         roles = sorted(
             {pod_set.role for name, pod_set in self.set_by_pod.items() if name not in fine}
         )
-        roles = roles or sorted(self.sizes)
-        noun = f"{join_names(roles)} pod" if len(roles) < len(self.sizes) else "pod"
-        return sum(self.sizes[role] for role in roles), noun
+        roles = roles or sorted(self.pod_counts_by_role)
+        noun = f"{join_names(roles)} pod" if len(roles) < len(self.pod_counts_by_role) else "pod"
+        return sum(self.pod_counts_by_role[role] for role in roles), noun
 
     def count_unsimulated_peers(self, names: Iterable[str]) -> int:
         """Return how many pods were not simulated in the sets to which the named pods belong."""
-        prefixes = {self.set_by_pod[name].prefix for name in names if name in self.set_by_pod}
-        return sum(self.unsimulated.get(prefix, 0) for prefix in prefixes)
+        prefixes = {self.set_by_pod[name].name_prefix for name in names if name in self.set_by_pod}
+        return sum(self.unsimulated_pod_counts.get(prefix, 0) for prefix in prefixes)
 
     def resources_without_workload(self) -> Iterator[tuple[Object, WorkloadDifference]]:
         """Yield each written resource that is checked but is not `target`, and how it changes."""
@@ -121,17 +123,17 @@ class ResourceChange(Record):
             return
         difference: WorkloadDifference
         if self.target:
-            difference = self.target.change
+            difference = self.target.difference
         elif self.stages:
             difference = NEW
         else:
             difference = self.difference_without_target
         # A target stands for the first of the written resources.
-        resources = self.written if self.target is None else self.written[1:]
+        resources = self.written_resources if self.target is None else self.written_resources[1:]
         for resource in resources:
             yield resource, difference
 
-    def translate(
+    def to_resource_fields(
         self, suspects: Iterable[SuspectField], waiting: Iterable[str]
     ) -> tuple[SuspectField, ...]:
         """Return the custom resource's fields that correspond to fields of its pods or workload.
@@ -152,10 +154,10 @@ class ResourceChange(Record):
 
 def _resource_fields_for(suspect: SuspectField, pod_set: PodSet) -> Iterable[SuspectField]:
     """Return the resource's fields that set `suspect` for the pods of one set."""
-    if suspect.in_pod:
+    if suspect.is_in_pod_spec:
         return map(_as_suspect, pod_set.fields_for_pod_path(suspect.path))
     if suspect.path[-1] == REPLICAS:
-        return map(_as_suspect, pod_set.fields(REPLICAS))
+        return map(_as_suspect, pod_set.fields_for(REPLICAS))
     return (suspect,)
 
 
@@ -186,14 +188,14 @@ def coverage_notes(
     `failing` names the resources that have an error. Most notes qualify a pass, and omit them.
     """
     if from_source := [
-        str(change.shown) for change in changes if change.is_rollout_known_only_from_source
+        str(change.shown_name) for change in changes if change.is_rollout_known_only_from_source
     ]:
         yield f"the rollout of {join_names(from_source)} is known only from the operator's source"
     for change in changes:
         if change.removed:
             pod_names = join_few_names(change.removed)
-            yield f"the removal of {pod_names} from {change.shown} is not simulated"
-    yield from _notes_on_passing([change for change in changes if change.shown not in failing])
+            yield f"the removal of {pod_names} from {change.shown_name} is not simulated"
+    yield from _notes_on_passing([change for change in changes if change.shown_name not in failing])
 
 
 def _notes_on_passing(changes: Sequence[ResourceChange]) -> Iterator[str]:
@@ -201,24 +203,28 @@ def _notes_on_passing(changes: Sequence[ResourceChange]) -> Iterator[str]:
     for change in changes:
         if change.suspension:
             yield (
-                f"{change.shown} has {change.suspension}, "
+                f"{change.shown_name} has {change.suspension}, "
                 "and the pods that this stops are not checked"
             )
     new = [change for change in changes if change.is_new]
     if new:
-        names = join_names([str(change.shown) for change in new])
+        names = join_names([str(change.shown_name) for change in new])
         yield f"for {names}, volumes and whatever the operator adds to the pods are not checked"
     resources_by_omission: dict[str, list[str]] = {}
     for change in new:
-        if omission := ResourcePart(change.written[0]).rules.left_out:
-            resources_by_omission.setdefault(omission, []).append(str(change.shown))
+        if omission := ResourcePart(change.written_resources[0]).pod_rules.omission_text:
+            resources_by_omission.setdefault(omission, []).append(str(change.shown_name))
     for omission, resources in resources_by_omission.items():
         yield f"also not checked for {join_names(resources)}: {omission}"
-    growing = [str(change.shown) for change in changes if change.adds_pods and change not in new]
+    growing = [
+        str(change.shown_name) for change in changes if change.adds_pods and change not in new
+    ]
     if growing:
         yield f"the volumes of the added pods of {join_names(growing)} are not checked"
     unchanged = [
-        str(change.shown) for change in changes if change.target and change.target.change == SAME
+        str(change.shown_name)
+        for change in changes
+        if change.target and change.target.difference == SAME
     ]
     if unchanged:
         yield (

@@ -102,7 +102,7 @@ class Interpreter:
 
     def _refuse(self, error: KschedxError) -> None:
         """Report that the current line cannot be read, unless a simulation is skipping it."""
-        if self._runner.is_rehearsal or not self._session.is_skipping:
+        if self._runner.only_collects or not self._session.is_skipping:
             self._runner.refuse(self._line, self._variables.without_values(error))
 
     @contextmanager
@@ -174,7 +174,7 @@ class Interpreter:
 
     def _run_loop(self, loop: ForLoop, *, is_tested: bool) -> _Success:
         values = self._variables.fields(loop.words, allows_patterns=False)
-        if not values and self._runner.is_rehearsal:
+        if not values and self._runner.only_collects:
             # The body does not run, but its lines must still be checked for being readable.
             with self._skipping():
                 self._variables.assign(loop.name, UNKNOWN)

@@ -48,7 +48,7 @@ class LineReader:
 
     def default_arguments(self, line: Line) -> tuple[str, ...]:
         """Return the flags that the user's kuberc file adds to a line. Raises KschedxError."""
-        return default_flags(line.words, self._readers.defaults).arguments
+        return default_flags(line.words, self._readers.read_default_flags).arguments
 
     def _require_same_cluster(self, script: Script) -> None:
         context = script.context or self._context

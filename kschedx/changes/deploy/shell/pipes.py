@@ -88,12 +88,12 @@ def parse_xargs(words: Sequence[str]) -> Xargs:
     if start is None:
         raise error
     call = KubectlCall("xargs", (), parse_flags(words[:start], _XARGS_FLAGS, strict=True))
-    placeholder = call.text("placeholder")
-    max_args = call.number("max-args", 1)
+    placeholder = call.flag_text("placeholder")
+    max_args = call.flag_number("max-args", 1)
     has_other_words = "" in call.flags  # the key of the words that are not flags
     if has_other_words or max_args < 1 or (placeholder and max_args > 1):
         raise error
-    batch = call.number("max-args", 0)
+    batch = call.flag_number("max-args", 0)
     return Xargs(tuple(words[start:]), placeholder, batch, not call.is_set("no-run-if-empty"))
 
 
@@ -133,8 +133,8 @@ def piped_manifest(words: Sequence[str]) -> str:
     if arguments is None:
         raise unsupported_program_error(words, "before a pipe", _MANIFEST_INSTEAD)
     call = parse_call(arguments)
-    is_dry_run = call.text("dry-run") in ("client", "true")
-    is_printed = is_dry_run and call.text("output") in ("yaml", "json")
+    is_dry_run = call.flag_text("dry-run") in ("client", "true")
+    is_printed = is_dry_run and call.flag_text("output") in ("yaml", "json")
     copies_cluster_object = "from" in call.flags  # as in `create job --from=cronjob/NAME`
     if not (call.verb.startswith("create ") and is_printed) or copies_cluster_object:
         problem = "a pipe into kubectl is read only after get, or create --dry-run=client -o yaml"

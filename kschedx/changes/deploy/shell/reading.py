@@ -28,7 +28,7 @@ _SHEBANG: Final = lazy_compile(r"#!.*sh[ \t]+(-[Eeux]+(o[ \t]+pipefail)?)\s")
 class _Rehearsal(CommandRunner):
     """A runner that only collects commands and errors. All commands succeed, so all are reached."""
 
-    is_rehearsal = True
+    only_collects = True
 
     def __init__(self, problems: Problems) -> None:
         self.commands: list[Command] = []

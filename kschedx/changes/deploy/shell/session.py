@@ -75,7 +75,7 @@ class ShellSession:
         command that changes the cluster.
         """
         commands = self._commands_of(line)
-        if must_only_read and not all(command.without_effect for command in commands):
+        if must_only_read and not all(command.no_effect_reason for command in commands):
             # A program such as head would end the command early.
             problem = "a pipe for display is read only after a command that changes nothing"
             raise ShellError(problem, "leave out the pipe")
@@ -102,7 +102,7 @@ class ShellSession:
         query = self.attempt(parse_query, (*self._lines.default_arguments(line), *arguments))
         if query is None:
             return UNKNOWN, True
-        if self._runner.is_rehearsal or self._runner.has_stopped or self.is_skipping:
+        if self._runner.only_collects or self._runner.has_stopped or self.is_skipping:
             # There is no cluster to ask, or bash would not get here, so the output is made up.
             return query.sample(), all(map(self._carry_out, commands))
         return self._answer_query(query, line.number)
@@ -124,7 +124,7 @@ class ShellSession:
         if copy is None:  # the pipe has been refused already
             return self.run(replace(last, stdin=UNKNOWN))
         self._commands_of(get)  # it must be for the same cluster as the other commands
-        if self._runner.is_rehearsal or self._runner.has_stopped or self.is_skipping:
+        if self._runner.only_collects or self._runner.has_stopped or self.is_skipping:
             return self.run(replace(last, stdin=copy.sample()))
         try:
             manifest = copy.manifest(self._runner.server())
@@ -155,7 +155,7 @@ class ShellSession:
         text, errors = self.attempt(query.answer, self._runner.server().snapshot) or (UNKNOWN, [])
         notes = [] if text.strip() or errors else [f"in line {line}, kubectl get prints nothing"]
         request = Request(refusals=list(errors), notes=notes)
-        command = KnownResult(line=line, verb="get", without_effect=ONLY_READS, request=request)
+        command = KnownResult(line=line, verb="get", no_effect_reason=ONLY_READS, request=request)
         return text, self._runner.run(command)
 
     def _carry_out(self, command: Command) -> bool:
@@ -183,7 +183,7 @@ class ShellSession:
         try:
             return self._lines.commands(line, self._repetitions[line])
         except NoObjectError as error:
-            if self._runner.is_rehearsal:
+            if self._runner.only_collects:
                 raise
             # A query has printed nothing, so the real kubectl fails too.
             refusal = RefusedError(

@@ -28,7 +28,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
         return
     for target in change.targets:
         count = target.rollable.stops_at_once_with_gate if target.rollable else 0
-        if target.change == CHANGED and count > 1 and _shows_gate(change.before):
+        if target.difference == CHANGED and count > 1 and _shows_gate(change.before):
             name = target.shown_name
             origin = RiskOrigin(
                 name,

@@ -5,8 +5,8 @@ the end. Those are ranges, because the change is simulated in several orders of 
 certain if it shows in every order. For example, 3 Ready pods, then 0, and 3 in the end give the
 outage "Deployment shop/web would have no Ready pod for about 30s". A "loss" is a drop that lasts.
 
-An effect `is_subject` if the change is meant to alter its workload, and `is_bystander` if the
-workload loses pods to a change that is not about it. It `is_routine` if an operator expects the
+An effect `is_change_target` if the change is meant to alter its workload, and `is_bystander` if the
+workload loses pods to a change that is not about it. It `is_expected_by_operator` if an operator expects the
 loss. Its `disruptions` are what has stopped its pods, such as an eviction.
 """
 
@@ -72,7 +72,7 @@ class _Downtime(Enum):
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the risks of each workload, and those of the control plane and of webhooks."""
     world = change.world
-    risks = sorted(workload_risks(world, _effects_to_judge(change)), key=lambda risk: risk.order)
+    risks = sorted(workload_risks(world, _effects_to_judge(change)), key=lambda risk: risk.sort_key)
     for position, risk in enumerate(risks):
         # Finding a cause takes a replay of the scheduler, so only the worst risks get one.
         yield explain_loss(risk, change) if position < change.options.max_explained_losses else risk
@@ -85,13 +85,13 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             None,
             clause,
             world.stopped_because,
-            weight=(sys.maxsize,),
+            sort_weight=(sys.maxsize,),
             subject=RiskSubject.of(Aspect.CONTROL_PLANE),
         )
     yield from _webhook_risks(world)
     yield from _deletions_without_effect(change)
     for origin in change.preemptions:
-        victim_risks = risks_of_victims(change.placed.world, origin.effects)
+        victim_risks = risks_of_victims(change.placement_result.world, origin.effects)
         yield from caused_by_preemption(origin, victim_risks)
 
 
@@ -100,14 +100,16 @@ def _effects_to_judge(change: ChangeResult) -> Iterator[Effect]:
     if not change.world.settled:  # the simulation has reached no final state
         return
     unchecked_rollouts = {
-        rollout.worst.owner
+        rollout.worst_run.owner
         for rollout in change.rollouts
         if rollout.outcome is RolloutOutcome.NOT_CHECKED
     }
     # In a drain, these workloads lose pods only if the new pods stay unready like old ones.
     drain = change.drain
     needing_recovery = (
-        drain.worst.workloads_needing_recovery(drain.run.workloads_losing_pods) if drain else ()
+        drain.worst_run.workloads_needing_recovery(drain.run_report.workloads_losing_pods)
+        if drain
+        else ()
     )
     for effect in change.effects:
         if effect.ends_with_fewer_pods and str(effect.owner) in needing_recovery:
@@ -131,7 +133,7 @@ def explain_loss(risk: Risk, change: ChangeResult) -> Risk:
     new_pod = "" if risk.cause else "its new pod"
     why = why_pods_are_missing(world, risk.effect.owner, new_pod)
     if risk.cause and why.cause:  # the verdict has room for the preemption only
-        return replace(risk, rows=(Row(Label.WHY, why.reason, is_computed=True),))
+        return replace(risk, rows=(Row(Label.WHY, why.reason, is_from_simulation=True),))
     return replace(risk, cause=why.reason or risk.cause, rows=why.rows)
 
 
@@ -157,7 +159,7 @@ def _webhook_outage(names: list[str], duration: _Downtime) -> Risk:
     # workload, whose weight begins with 0 or 1.
     cause = "it loses its last Ready pod"
     subject = RiskSubject.of(Aspect.WEBHOOKS, *names, duration)
-    return Risk(RiskCode.OUTAGE, None, clause, cause, weight=(2,), subject=subject)
+    return Risk(RiskCode.OUTAGE, None, clause, cause, sort_weight=(2,), subject=subject)
 
 
 def _deletions_without_effect(change: ChangeResult) -> Iterator[Risk]:
@@ -172,13 +174,13 @@ def _deletions_without_effect(change: ChangeResult) -> Iterator[Risk]:
         is_scheduled = isinstance(item, PodOwner) and item.runs_on_schedule
         if isinstance(item, Rollable) or is_scheduled or BY_TYPE.get(type(item)) in OPERATOR_KINDS:
             clause = f"{name} would be deleted"
-            yield Risk(RiskCode.REMOVED, name, clause, line=change.line_of(write))
+            yield Risk(RiskCode.REMOVED, name, clause, script_line=change.line_of(write))
 
 
 def _deleted_objects(change: ChangeResult) -> Iterator[tuple[ObjectName, Object, Write]]:
     """Yield what the change deletes, with the CronJobs of each deleted namespace."""
     for write in change.writes:
-        old = write.before.typed
+        old = write.before.typed_object
         if not isinstance(write, Deleted) or old is None:
             continue
         yield write.name, old, write
@@ -199,14 +201,14 @@ def caused_by_preemption(origin: RiskOrigin, risks: Sequence[Risk]) -> list[Risk
     Victims that are new pods themselves have no risks. Then one risk for the preemption is
     returned.
     """
-    victim_risks = [risk.caused_by(RiskTopic.PREEMPTS, origin) for risk in risks]
+    victim_risks = [risk.with_topic_and_origin(RiskTopic.PREEMPTS, origin) for risk in risks]
     return victim_risks or [Risk.of(RiskCode.PREEMPTION, RiskTopic.PREEMPTS, origin)]
 
 
 def workload_risks(world: World, effects: Iterable[Effect]) -> Iterator[Risk]:
     """Yield the risks of each workload. A loss has no cause yet, since that takes a replay."""
     for effect in effects:
-        if not effect.is_routine:
+        if not effect.is_expected_by_operator:
             yield from _WorkloadRisks(world, effect).risks()
 
 
@@ -231,14 +233,14 @@ class _WorkloadRisks(Record, dict=True):
         )
         if is_lost:
             yield self._loss_risk()
-        if effect.goes_down and not (is_lost and effect.ends_down):
+        if effect.has_outage and not (is_lost and effect.ends_with_no_ready_pod):
             yield self._downtime_risk()
         elif effect.broken_budgets and not is_lost and not self._is_mostly_removed:
             yield self._below_budget_risk()
         elif Disruption.PREEMPTED in effect.disruptions and not is_lost:
             yield self._preemption_risk()
         has_worse_risk = (
-            is_lost or effect.goes_down or effect.broken_budgets or self._is_mostly_removed
+            is_lost or effect.has_outage or effect.broken_budgets or self._is_mostly_removed
         )
         if self._loses_majority and not has_worse_risk:
             yield self._no_majority_risk()
@@ -264,7 +266,7 @@ class _WorkloadRisks(Record, dict=True):
         """
         effect = self.effect
         clause = f"{effect_workload_name(effect)} {certainty_verb(is_certain=is_certain)} {what}"
-        is_down = effect.ends_down if code is RiskCode.LOSS else effect.goes_down
+        is_down = effect.ends_with_no_ready_pod if code is RiskCode.LOSS else effect.has_outage
         is_partly_lost = code is RiskCode.LOSS and not is_down
         breaks_budget = is_partly_lost and any(budgets_left_broken(self.world, effect.owner))
         weight = (is_down, breaks_budget, *importance_of(self._pods_before))
@@ -279,8 +281,8 @@ class _WorkloadRisks(Record, dict=True):
             cause,
             is_certain,
             effect=effect,
-            note=note,
-            weight=weight,
+            effect_note=note,
+            sort_weight=weight,
         )
 
     @property
@@ -354,7 +356,9 @@ class _WorkloadRisks(Record, dict=True):
             pods = f"up to {pods}"
         if 0 < (at_once := effect.before - effect.lowest.min) < effect.evicted.max:
             pods += f", at most {at_once} at a time,"
-        time = f" {self._describe_duration(effect.dip_seconds)}" if effect.dips else ""
+        time = (
+            f" {self._describe_duration(effect.dip_seconds)}" if effect.has_ready_pod_drop else ""
+        )
         return self._risk(
             RiskCode.PREEMPTION,
             f"lose {pods}{time}".removesuffix(","),
@@ -386,7 +390,7 @@ class _WorkloadRisks(Record, dict=True):
     @property
     def _is_mostly_removed(self) -> bool:
         """Whether the change itself scales the workload to less than half of its Ready pods."""
-        return self.effect.is_subject and 2 * self.effect.wanted < self.effect.before
+        return self.effect.is_change_target and 2 * self.effect.wanted < self.effect.before
 
     def _removal_risks(self) -> Iterator[Risk]:
         """Yield a risk if the workload is deleted, leaves nodes, or is mostly scaled away."""
@@ -395,7 +399,7 @@ class _WorkloadRisks(Record, dict=True):
         if item is None:
             stored = self.world.initial.store.workloads.get(effect.owner)
             was_in_use = self._pods_before or isinstance(stored, Rollable)
-            if effect.is_subject and was_in_use and not effect.wanted:
+            if effect.is_change_target and was_in_use and not effect.wanted:
                 cause = "its pods keep running without it" if effect.after.min else ""
                 yield self._risk(RiskCode.REMOVED, "be deleted", "deleted", cause)
         elif item.one_per_node:
@@ -426,7 +430,7 @@ class _WorkloadRisks(Record, dict=True):
         # Only a pod that the simulation has changed can have left its node.
         changed = world.initial.store.pods.with_keys(world.store.pods.changed_keys())
         pod_owners = world.initial.store.pod_owners(effect.owner)
-        if all(world.is_dead(live.node) for live in changed if live.owner in pod_owners):
+        if all(world.is_node_dead(live.node) for live in changed if live.owner in pod_owners):
             return []
         nodes_after = {
             live.node or target_node_of(live.pod)
@@ -434,13 +438,17 @@ class _WorkloadRisks(Record, dict=True):
         }
         nodes_before = {live.node for live in self._pods_before if live.ready}
         abandoned = (name for name in nodes_before - nodes_after if name in world.cluster.nodes)
-        return sorted(name for name in abandoned if not world.is_dead(name))
+        return sorted(name for name in abandoned if not world.is_node_dead(name))
 
     def _describe_duration(self, seconds: int) -> str:
         """Return the words for how long a drop in Ready pods lasts, such as "for about 30s"."""
         if self.effect.ends_with_fewer_pods and not seconds:
             return "for an unknown time"
-        return f"for about {format_rounded(seconds)}" if self.effect.dips else "from then on"
+        return (
+            f"for about {format_rounded(seconds)}"
+            if self.effect.has_ready_pod_drop
+            else "from then on"
+        )
 
     def _with_quorum(self, note: str) -> str:
         """Append "no majority" to a note if the workload may need a quorum, and falls below it."""
@@ -472,7 +480,7 @@ class _WorkloadRisks(Record, dict=True):
         if effect.disruptions and Disruption.DELETED not in effect.disruptions:
             # The pods are stopped through their nodes, as in a drain or a failure.
             return (
-                _describe_where_pods_run(ready, len(self._pods_before)) if effect.goes_down else ""
+                _describe_where_pods_run(ready, len(self._pods_before)) if effect.has_outage else ""
             )
         recreates = isinstance(item, Rollable) and item.recreates and not effect.disruptions
         if len(self._pods_before) == 1 and item and item.one_per_node:
@@ -480,7 +488,7 @@ class _WorkloadRisks(Record, dict=True):
         if len(self._pods_before) == 1:
             why = ", which its strategy Recreate stops first" if recreates else ""
             return f"it has only one replica{why}"
-        if not effect.goes_down:
+        if not effect.has_outage:
             return "a budget limits only evictions"
         if recreates:
             return "its strategy Recreate stops all pods first"

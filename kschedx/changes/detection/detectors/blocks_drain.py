@@ -73,7 +73,7 @@ class _Budget(Record):
         return sum(map(replicas_of, self.workloads))
 
     @property
-    def suspects(self) -> tuple[SuspectField, ...]:
+    def suspect_fields(self) -> tuple[SuspectField, ...]:
         """The manifest fields to blame for the blocked drain.
 
         They are `maxUnavailable` and `minAvailable` if the risk is about the PodDisruptionBudget
@@ -96,17 +96,17 @@ class _Budget(Record):
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each budget that never allows an eviction, or makes a drain get stuck."""
     options = change.options
-    plane = change.plane
+    plane = change.control_plane
     written = _written_budgets(change) if change.looks_ahead else set()
     # A new workload need not be a target. A Helm hook, for example, is not.
     creates_workload = any(
-        isinstance(write.after.typed, Workload) and write.before.typed is None
+        isinstance(write.after.typed_object, Workload) and write.before.typed_object is None
         for write in change.writes
     )
     if not (written or change.targets or (change.looks_ahead and creates_workload)):
         return iter(())
     origins = list(_budgets_over_jobs(change, written))
-    drains_after = _Drains(plane, lambda: change.worst.result.snapshot)
+    drains_after = _Drains(plane, lambda: change.worst_run.result.snapshot)
     drains_before = _Drains(plane, lambda: change.before)
     for key, budget in sorted(_budgets_to_check(change, written).items()):
         # What a budget blocked before the change is not reported, except with
@@ -157,7 +157,7 @@ def _describe_never_allowing(budget: _Budget) -> RiskOrigin:
         f"it has {limit}, and covers {pods} of {workloads}",
         (Row(Label.HARM, "a node with such a pod cannot be drained"),),
         facts=BudgetNeverAllows(budget.item, budget.pods),
-        suspects=budget.suspects,
+        suspect_fields=budget.suspect_fields,
         about=budget.item.name,
     )
 
@@ -175,9 +175,9 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
     index = BudgetIndex(budgets)
     # Some created objects, such as hooks, are not targets.
     items = {
-        write.name: write.after.typed
+        write.name: write.after.typed_object
         for write in change.writes
-        if write.after.typed and write.before.typed is None
+        if write.after.typed_object and write.before.typed_object is None
     }
     items |= {target.shown_name: target.item for target in change.targets}
     new_jobs = {
@@ -208,7 +208,7 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
                 f"it also selects the pods of {join_few_names(sorted(map(str, names)))}",
                 (Row(Label.WHY, why),),
                 facts=BudgetOverJobs(budgets[key]),
-                suspects=fields_at("spec.selector") if is_in_manifests else (),
+                suspect_fields=fields_at("spec.selector") if is_in_manifests else (),
                 about=f"jobs {budget.name}",
             )
 
@@ -222,7 +222,7 @@ def _pod_of_job(job: Workload) -> Pod:
 
 def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:
     """Yield at most one report, on all nodes whose drain this budget blocks."""
-    if any(target.change == CHANGED for target in budget.targets):
+    if any(target.difference == CHANGED for target in budget.targets):
         return  # the nodes of the pods are known only after the rollout
     pods_by_node = drains.pods_over_allowance(budget.item, budget.pods)
     blocked = drains.blocked(budget.item, budget.pods)
@@ -247,7 +247,7 @@ def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:
             *(Row(Label.NODES, line, is_detail=True) for line in lines),
         ),
         facts=UndrainableNode(worst_node, _DRAIN_OPTIONS.flags),
-        suspects=budget.suspects,
+        suspect_fields=budget.suspect_fields,
         about=f"nodes {budget.item.name}",
         amount=len(blocked),
     )
@@ -257,7 +257,7 @@ def _budgets_to_check(change: ChangeResult, in_manifests: Collection[str]) -> di
     """Return the disruption budgets to check, by "namespace/name".
 
     These are the budgets whose keys are `in_manifests`, and those that cover a workload which the
-    change alters, or which the options name as `suspected`.
+    change alters, or which the options name as `also_tested_workloads`.
     """
     index = BudgetIndex(change.world.snapshot.all(PodDisruptionBudget))
     targets = {target.owner: target for target in change.targets}
@@ -277,9 +277,9 @@ def _budgets_to_check(change: ChangeResult, in_manifests: Collection[str]) -> di
     for key, workloads in workloads_by_budget.items():
         covered_targets = [targets[owner] for owner in map(Owner.of, workloads) if owner in targets]
         covers_change = any(
-            target.change != SAME
+            target.difference != SAME
             or _is_smaller(target)
-            or target.shown_name in change.options.suspected
+            or target.shown_name in change.options.also_tested_workloads
             for target in covered_targets
         )
         if key in in_manifests or covers_change:
@@ -321,7 +321,7 @@ class _Drains:
     def count_pods(self, key: str) -> int:
         """Return the number of active pods that the budget "namespace/name" covers."""
         state = self._plane.initial_state(self._cluster())
-        return sum(live.active for live in state.covered_pods(key))
+        return sum(live.active for live in state.pods_of_budget(key))
 
     def pods_over_allowance(self, budget: PodDisruptionBudget, wanted: int) -> Counter[str]:
         """Count a budget's pods on each node that has more of them than may be evicted at once.
@@ -329,8 +329,10 @@ class _Drains:
         `wanted` is the total number of replicas that the budget covers.
         """
         state = self._plane.initial_state(self._cluster())
-        pods = [live for live in state.covered_pods(key_of(budget)) if live.node and live.active]
-        allowed = budget_health(budget.spec, sum(live.ready for live in pods), wanted).allowed
+        pods = [live for live in state.pods_of_budget(key_of(budget)) if live.node and live.active]
+        allowed = budget_health(
+            budget.spec, sum(live.ready for live in pods), wanted
+        ).disruptions_allowed
         if any(
             is_one_per_node(live.pod) or len(state.budgets.covering(live.pod)) > 1 for live in pods
         ):

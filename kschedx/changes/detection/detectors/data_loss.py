@@ -48,7 +48,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         end_state = change.drain.end_state
         subject = RiskSubject.of(Aspect.LOCAL_VOLUMES, *end_state.lost_claims)
         for row in lost_claim_rows(end_state):
-            yield Risk(RiskCode.DATA_LOSS, None, row.text, part=DRAIN, subject=subject)
+            yield Risk(RiskCode.DATA_LOSS, None, row.text, change_part=DRAIN, subject=subject)
     world = change.world
     before = change.options.before or world.initial.snapshot
 
@@ -68,7 +68,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         risk = _deletion_risk(claims, names, _data_fate(claims, before))
         # The same risk is yielded once for each object that causes a part of it.
         for origin in _causes_of_deletion(claims, before, change):
-            yield risk.caused_by(RiskTopic.DELETED_CLAIM, origin)
+            yield risk.with_topic_and_origin(RiskTopic.DELETED_CLAIM, origin)
 
     volumes = _deleted_objects(PersistentVolume, before, world.snapshot)
     if bound := [volume for volume in volumes if volume.spec.claim_ref]:
@@ -81,7 +81,7 @@ def _deletion_risk(deleted: Sequence[Object], names: str, cause: str = "") -> Ri
     objects = tuple(map(ObjectName.of, deleted))
     subject = RiskSubject.of(Aspect.DELETED_OBJECTS, *objects)
     clause = f"the {names} would be deleted"
-    return Risk(RiskCode.DATA_LOSS, None, clause, cause, others=objects, subject=subject)
+    return Risk(RiskCode.DATA_LOSS, None, clause, cause, affected_objects=objects, subject=subject)
 
 
 def _has_data(claim: PersistentVolumeClaim, cluster: Snapshot) -> bool:
@@ -90,7 +90,7 @@ def _has_data(claim: PersistentVolumeClaim, cluster: Snapshot) -> bool:
     Without a real cluster, as in `check --no-cluster`, every claim is taken to be bound.
     """
     is_ephemeral = any(owner.kind == BARE_POD for owner in claim.metadata.owner_references)
-    return bool(claim.spec.volume_name or cluster.assumed_nodes) and not is_ephemeral
+    return bool(claim.spec.volume_name or cluster.invented_node_count) and not is_ephemeral
 
 
 def _deleted_objects(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
@@ -142,7 +142,7 @@ def _describe_recreated_claim(claim: PersistentVolumeClaim, before: Snapshot) ->
         f"{name} would be deleted and created anew",
         f"a force option makes the deploy tool recreate it, and {_data_fate([claim], before)}",
         facts=ForcedClaim(
-            [option.word if option.syntax.is_list else option.key for option in options]
+            [option.enabling_value if option.syntax.is_list else option.key for option in options]
         ),
     )
 
@@ -170,10 +170,16 @@ def _describe_claims_of_stateful_set(
         has_wanted_pod = any(claim in claims for claim in claims_by_ordinal(item, before))
         is_policy_needed = has_wanted_pod and deletes_claims_with_set(item)
         deletions = (
-            write for write in change.writes if write.name == name and write.after.typed is None
+            write
+            for write in change.writes
+            if write.name == name and write.after.typed_object is None
         )
         as_deleted = next(
-            (write.before.typed for write in deletions if isinstance(write.before.typed, Workload)),
+            (
+                write.before.typed_object
+                for write in deletions
+                if isinstance(write.before.typed_object, Workload)
+            ),
             item,
         )
         if not (has_wanted_pod and deletes_claims_with_set(as_deleted)):
@@ -188,7 +194,7 @@ def _describe_claims_of_stateful_set(
         f"{name} would lose its {inflect(len(claims), 'claim', 'claims')} {names}",
         f"{reason}, and {_data_fate(claims, before)}",
         facts=facts,
-        suspects=suspects.fields_at("spec.replicas"),
+        suspect_fields=suspects.fields_at("spec.replicas"),
         amount=len(claims),
     )
 
@@ -210,9 +216,9 @@ def _data_fate(claims: Sequence[PersistentVolumeClaim], cluster: Snapshot) -> st
     """Return a clause that says what becomes of the data of deleted claims."""
     volumes = [cluster.get(PersistentVolume, claim.spec.volume_name) for claim in claims]
     policies = {volume and volume.spec.persistent_volume_reclaim_policy for volume in volumes}
-    # With `assumed_nodes`, there is no real cluster, and so the reclaim policies are not known.
-    if "Delete" in policies and not cluster.assumed_nodes:
+    # With `invented_node_count`, there is no real cluster, and so the reclaim policies are not known.
+    if "Delete" in policies and not cluster.invented_node_count:
         return "the volume and its data would be deleted too, as its reclaim policy is Delete"
-    if policies == {"Retain"} and not cluster.assumed_nodes:
+    if policies == {"Retain"} and not cluster.invented_node_count:
         return "the data would stay in a released volume, which a new claim does not get"
     return "the volume and its data may be deleted too"

@@ -25,25 +25,29 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     # A node upgrade gives up on a drain after a time, and removes the node with its pods.
     if change.drain and change.drain.outcome is DrainOutcome.BY_FORCE:
         summary = change.drain_summary
-        undrained = [node.node for node in change.drain.run.nodes if not node.drained]
+        undrained = [node.node for node in change.drain.run_report.nodes if not node.drained]
         yield Risk(
             RiskCode.DEADLINE,
             None,
             summary.cause,
             is_certain=summary.is_certain,
-            part=DRAIN,
+            change_part=DRAIN,
             subject=RiskSubject.of(Aspect.DRAIN, *undrained, summary.is_certain),
         )
 
     for rollout in change.rollouts:
-        if rollout.worst.complete and (missed := rollout.worst.missed_deadline) is not None:
+        if rollout.worst_run.complete and (missed := rollout.worst_run.missed_deadline) is not None:
             clause = (
-                f"{rollout.subject} may take about {format_age(int(rollout.run.seconds))} "
+                f"{rollout.change_text} may take about {format_age(int(rollout.run_report.seconds))} "
                 f"and miss its progress deadline of {format_duration(missed.deadline_seconds)}, "
                 "which fails kubectl rollout status"
             )
             yield Risk(
-                RiskCode.DEADLINE, rollout.name, clause, is_certain=False, part=rollout.worst.owner
+                RiskCode.DEADLINE,
+                rollout.name,
+                clause,
+                is_certain=False,
+                change_part=rollout.worst_run.owner,
             )
 
     for command in change.commands:
@@ -57,15 +61,17 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
                 clause,
                 cause,
                 is_certain=False,
-                line=command.line,
+                script_line=command.line,
                 subject=RiskSubject.of(Aspect.COMMAND, command.end.command.name, *overrun),
             )
 
     # A write may set or lower the activeDeadlineSeconds of a running Job.
     for write in change.writes:
-        seconds = seconds_to_new_deadline(write.before.typed, write.after.typed, change.before)
+        seconds = seconds_to_new_deadline(
+            write.before.typed_object, write.after.typed_object, change.before
+        )
         # An earlier deadline passes during the simulation, which then shows the Job's failure.
         if seconds is not None and seconds > CONTROLLER_SECONDS:
             clause = f"{write.name} would fail unless it completes within {format_rounded(seconds)}"
             line = change.line_of(write)
-            yield Risk(RiskCode.DEADLINE, write.name, clause, is_certain=False, line=line)
+            yield Risk(RiskCode.DEADLINE, write.name, clause, is_certain=False, script_line=line)

@@ -59,16 +59,18 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
         yield from _simulation_doubts(change)
     yield from _effect_doubts(change)
     yield from _missing_pod_doubts(change)
-    with_pods = (rollout.worst.item for rollout in change.rollouts if rollout.worst.wanted)
+    with_pods = (
+        rollout.worst_run.item for rollout in change.rollouts if rollout.worst_run.desired_count
+    )
     yield from rollback_doubts(with_pods, change.before)
 
     # These doubts are about pods that start later, such as after a restart or for a CronJob.
     if change.restarts:
         yield from change.restarts.doubts()
-    if change.next_runs:
-        yield from change.next_runs.doubts()
+    if change.next_cron_job_runs:
+        yield from change.next_cron_job_runs.doubts()
     yield from _start_doubts(change.start_obstacles, is_about_outcome=False)
-    yield from _start_doubts(change.replacements.doubted_starts, is_about_outcome=False)
+    yield from _start_doubts(change.on_delete_replacements.doubted_starts, is_about_outcome=False)
 
     yield from _dry_run_doubts(change)
 
@@ -78,7 +80,7 @@ def _drain_and_rollout_doubts(change: ChangeResult) -> list[Doubt]:
     rollout_doubts = [doubt for rollout in change.rollouts if (doubt := rollout.doubt)]
     if change.drain and change.drain.outcome is DrainOutcome.NOT_CHECKED:
         why = change.drain.summarizer(change.effects).explain_not_checked()
-        return [why.as_doubt, *change.drain.worst.doubts, *rollout_doubts]
+        return [why.as_doubt, *change.drain.worst_run.doubts, *rollout_doubts]
     return rollout_doubts
 
 
@@ -96,7 +98,7 @@ def _command_doubts(change: ChangeResult) -> Iterator[Doubt]:
     """Yield the doubts about each command of a script, and about its writes that may be refused."""
     for command in change.commands:
         for doubt in command.end.request.doubts:
-            yield replace(doubt, line=command.line)
+            yield replace(doubt, script_line=command.line)
         for write in command.end.writes:
             if write.validation.doubts:
                 invalid = write.validation.doubts[0]
@@ -104,7 +106,7 @@ def _command_doubts(change: ChangeResult) -> Iterator[Doubt]:
                 code = DoubtCode.MAY_BE_REFUSED
                 yield Doubt(
                     message,
-                    line=command.line,
+                    script_line=command.line,
                     code=code,
                     objects=(write.name,),
                     subject=Uncertainty.INVALID_FIELD.of(
@@ -135,13 +137,13 @@ def _new_webhook_doubts(commands: Sequence[CommandResult]) -> Iterator[Doubt]:
                 message = f"{webhook} may refuse {without_api_group(write.name)}"
                 yield Doubt(
                     message,
-                    line=command.line,
+                    script_line=command.line,
                     code=DoubtCode.POLICY,
                     objects=(webhook,),
                     subject=Uncertainty.NEW_WEBHOOK.of(write.name),
                 )
             is_webhook = write.name.kind.endswith("WebhookConfiguration") and write.after.document
-            if is_webhook and write.before.typed is None:
+            if is_webhook and write.before.typed_object is None:
                 resources_by_webhook[write.name] = (
                     intercepted_resources(write.after.document) or set()
                 )
@@ -169,7 +171,7 @@ def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
     """Yield a doubt if the simulation did not end, left a pod undecided, or lacked some pods."""
     world = change.world
     # A rollout or a drain has a summary, and reports its own doubts.
-    has_changed = world.snapshot is not world.initial.snapshot or bool(world.subjects)
+    has_changed = world.snapshot is not world.initial.snapshot or bool(world.target_workloads)
     is_other_change = has_changed and not change.summaries
     if not world.settled:
         yield ENDLESS_SUMMARY.as_doubt
@@ -185,9 +187,9 @@ def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
     initial_store = change.world.initial.store
     cluster = change.before
     written_owners = (
-        Owner.of(write.before.typed)
+        Owner.of(write.before.typed_object)
         for write in change.writes
-        if write.before.typed and not write.is_unchanged
+        if write.before.typed_object and not write.is_unchanged
     )
     affected_owners = (effect.owner for effect in change.effects)
     for owner in dict.fromkeys((*written_owners, *affected_owners)):
@@ -223,20 +225,20 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
         for effect in change.effects:
             why = effect.not_checked if effect.ends_with_fewer_pods else ""
             # The change alters this workload on purpose, and no rollout reports its doubts.
-            if effect.is_subject and effect.owner not in change.summaries:
+            if effect.is_change_target and effect.owner not in change.summaries:
                 why = why or why_undecided(world, effect.owner)
             if why and effect.owner not in world.starts.doubts:
                 message = f"{effect_workload_name(effect)} may not get its pods: {why}"
                 yield Doubt(
                     message,
-                    is_about_outcome=is_node_failure or effect.is_subject,
+                    is_about_outcome=is_node_failure or effect.is_change_target,
                     subject=Uncertainty.MISSING_PODS.of(effect.owner),
                 )
 
-    if world.snapshot.read(PodDisruptionBudget):
+    if world.snapshot.was_read(PodDisruptionBudget):
         return
     # A workload that loses all its Ready pods has an outage, whatever its budget says.
-    if any(effect.dips and not effect.goes_down for effect in change.effects):
+    if any(effect.has_ready_pod_drop and not effect.has_outage for effect in change.effects):
         # After a failure of nodes, budgets decide whether a permanent loss counts as surviving.
         is_about_outcome = is_node_failure and bool(harmed_effects(change.effects))
         yield replace(unread_budgets_doubt(world), is_about_outcome=is_about_outcome)

@@ -52,7 +52,7 @@ def _earlier_versions(target: Target, change: ChangeResult) -> Iterator[Rollable
     That is its own version in the cluster. Without one, the workload may have been renamed, so
     yield the deleted workloads of its namespace that share an image repository with it.
     """
-    stored = target.before or target.replaces
+    stored = target.before or target.replaced_object
     if isinstance(stored, Rollable):
         yield stored
         return
@@ -83,7 +83,7 @@ def _keeps_data(claim_name: str, workload: Object, before: Snapshot, after: Snap
     if old_claim is None or new_claim is None or new_claim.metadata.deletion_timestamp:
         return False
     # In the cluster that `check --no-cluster` invents, every claim is taken to have a volume.
-    return bool(old_claim.spec.volume_name or before.assumed_nodes)
+    return bool(old_claim.spec.volume_name or before.invented_node_count)
 
 
 def _starts_empty(claim_name: str, workload: Object, before: Snapshot, after: Snapshot) -> bool:
@@ -138,7 +138,7 @@ def _empty_claim_risk(
         workload,
         f"{workload} would start {where}",
         f"its data stays in claim {abandoned_claim}",
-        suspects=tuple(suspects.claim_name_fields(empty_claims[0])) if empty_claims else (),
+        suspect_fields=tuple(suspects.claim_name_fields(empty_claims[0])) if empty_claims else (),
         about="empty claim",
         facts=correction,
     )

@@ -16,16 +16,20 @@ from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each rollout that is held, and for each with the strategy OnDelete."""
     for rollout in change.rollouts:
-        owner = rollout.worst.owner
+        owner = rollout.worst_run.owner
         if rollout.outcome is RolloutOutcome.HELD:
             clause = (
-                f"{rollout.subject} would be held after "
-                f"{rollout.run.updated} of {format_count(rollout.run.wanted, 'pod')}"
+                f"{rollout.change_text} would be held after "
+                f"{rollout.run_report.updated} of {format_count(rollout.run_report.wanted, 'pod')}"
             )
             summary = change.summaries[owner]
-            risk = Risk(RiskCode.HELD, rollout.name, clause, summary.reason, part=owner)
+            risk = Risk(RiskCode.HELD, rollout.name, clause, summary.reason, change_part=owner)
             yield replace(risk, shared_cause=summary.cause)
         elif rollout.outcome is RolloutOutcome.COMPLETES and rollout.needs_deletions:
-            clause = f"{rollout.subject} completes only if somebody deletes the old pods one by one"
-            risk = Risk(RiskCode.HELD, rollout.name, clause, "its strategy is OnDelete", part=owner)
-            yield replace(risk, outcome=ChangeOutcome.COMPLETES)
+            clause = (
+                f"{rollout.change_text} completes only if somebody deletes the old pods one by one"
+            )
+            risk = Risk(
+                RiskCode.HELD, rollout.name, clause, "its strategy is OnDelete", change_part=owner
+            )
+            yield replace(risk, outcome_override=ChangeOutcome.COMPLETES)

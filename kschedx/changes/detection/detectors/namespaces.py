@@ -47,7 +47,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         else:
             continue  # a command such as kubectl delete names what it deletes
         for risk in _namespace_risks(command.end.writes, why, how, change.before, may_keep=is_helm):
-            yield replace(risk, line=command.line)
+            yield replace(risk, script_line=command.line)
 
 
 def _namespace_risks(
@@ -67,7 +67,7 @@ def _namespace_risks(
     for name in names:
         stored = before.get(Namespace, name.name)
         # A saved snapshot lacks those annotations. Without a cluster, the manifests show them.
-        knows_annotations = before.assumed_nodes or (stored and before.has_all_fields(stored))
+        knows_annotations = before.invented_node_count or (stored and before.has_all_fields(stored))
         is_certain = bool(knows_annotations) or not may_keep
         origin = RiskOrigin(
             name,
@@ -88,7 +88,7 @@ def is_namespace_loss(issue: Issue) -> bool:
 def mark_namespace_deletions(issues: Sequence[Issue], change: ChangeResult) -> Iterator[Issue]:
     """Yield all issues, and mark the deletions that are part of the deletion of a namespace.
 
-    The `part_of` of such a risk is set to a clause on the namespace, with which the verdict then
+    The `namespace_deletion_clause` of such a risk is set to a clause on the namespace, with which the verdict then
     begins. A namespace that a command names needs no risk of its own, because a user who accepts
     the loss of its contents has accepted its deletion.
     """
@@ -99,7 +99,7 @@ def mark_namespace_deletions(issues: Sequence[Issue], change: ChangeResult) -> I
         is_deletion = bool(deleted) and issue.code in (RiskCode.DATA_LOSS, RiskCode.REMOVED)
         is_in_namespace = is_deletion and any(name.namespace in deleted for name in issue.objects)
         if is_in_namespace and isinstance(issue, Risk):
-            yield replace(issue, part_of=clause)
+            yield replace(issue, namespace_deletion_clause=clause)
         else:
             yield issue
 
@@ -120,10 +120,10 @@ def _deleted_namespaces(writes: Sequence[Write], before: Snapshot) -> list[Objec
     """
     names: set[ObjectName] = set()
     for write in writes:
-        namespace = write.before.typed
+        namespace = write.before.typed_object
         if not (isinstance(namespace, Namespace) and isinstance(write, Deleted)):
             continue
-        may_have_existed = before.get(Namespace, namespace.name) or not before.read(Namespace)
+        may_have_existed = before.get(Namespace, namespace.name) or not before.was_read(Namespace)
         if may_have_existed and not namespace.metadata.deletion_timestamp:
             names.add(ObjectName.of(namespace))
     return sorted(names)
@@ -153,12 +153,12 @@ def _nouns_of_contents(namespace: str, cluster: Snapshot) -> Iterator[str]:
     for kind in kinds:
         yield from (kind.kind_name for _ in cluster.in_namespace(kind, namespace))
     # Without a real cluster, pods are made up, and so are the claims that no manifest has.
-    if not cluster.assumed_nodes:
+    if not cluster.invented_node_count:
         yield from ("pod" for _ in cluster.in_namespace(Pod, namespace))
     for key in cluster.in_namespace(PersistentVolumeClaim, namespace):
-        if not cluster.assumed_nodes or (PersistentVolumeClaim, key) in cluster.sources:
+        if not cluster.invented_node_count or (PersistentVolumeClaim, key) in cluster.sources:
             yield "claim"
     # A dump may have ConfigMaps and Secrets, which kschedx has no types for.
-    for kind_name, object_namespace, _ in sorted(cluster.unread_objects):
+    for kind_name, object_namespace, _ in sorted(cluster.untyped_objects):
         if object_namespace == namespace and kind_name in CONFIG_KINDS:
             yield kind_name

@@ -29,7 +29,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each workload or CronJob whose next pod would not run after the change."""
     if change.restarts is None:
         return
-    yield from _failing_restarts(change, change.restarts.failing)
+    yield from _failing_restarts(change, change.restarts.newly_failing)
     yield from _failing_replacements(change)
     yield from _failing_cron_job_runs(change)
     if change.options.reports_existing_problems:
@@ -41,25 +41,43 @@ def _failing_restarts(change: ChangeResult, failing: Mapping[Owner, Restart]) ->
 
     Leave out a workload that is stuck or lacks pods already, which is a worse risk.
     """
-    stuck = {rollout.worst.owner for rollout in change.rollouts if not rollout.worst.succeeds}
-    effects = (change.worst.result.reader.effect(owner) for owner in failing if owner not in stuck)
-    with_all_pods = [effect for effect in effects if effect.after.min >= effect.expected]
-    weights = {effect.owner: importance_of([failing[effect.owner].old]) for effect in with_all_pods}
+    stuck = {
+        rollout.worst_run.owner for rollout in change.rollouts if not rollout.worst_run.succeeds
+    }
+    effects = (
+        change.worst_run.result.effect_reader.effect_on(owner)
+        for owner in failing
+        if owner not in stuck
+    )
+    with_all_pods = [
+        effect for effect in effects if effect.after.min >= effect.expected_ready_count
+    ]
+    weights = {
+        effect.owner: importance_of([failing[effect.owner].old_pod]) for effect in with_all_pods
+    }
     ranked = sorted(with_all_pods, key=lambda effect: weights[effect.owner], reverse=True)
     for rank, effect in enumerate(ranked):
         restart = failing[effect.owner]
         # A refusal, or an obstacle to the start such as a missing Secret, is known already.
         is_affordable = restart.refusal or restart.lack or rank < _MAX_EXPLAINED
-        why = restart.why() if change.options.max_explained_losses and is_affordable else Summary()
+        why = (
+            restart.explain_failure()
+            if change.options.max_explained_losses and is_affordable
+            else Summary()
+        )
         yield _no_restart_risk(effect, why, weights[effect.owner])
 
 
 def _failing_replacements(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each workload with OnDelete that could not replace all its pods in turn."""
-    replacements = change.replacements
-    for owner in replacements.failing:
-        effect = change.worst.result.reader.effect(owner)
-        why = replacements.why(owner) if change.options.max_explained_losses else Summary()
+    replacements = change.on_delete_replacements
+    for owner in replacements.newly_failing:
+        effect = change.worst_run.result.effect_reader.effect_on(owner)
+        why = (
+            replacements.explain_failure(owner)
+            if change.options.max_explained_losses
+            else Summary()
+        )
         weight = importance_of(change.world.store.pods_of_workload(owner))
         yield _no_restart_risk(effect, why, weight, replacements.count_replaced_pods(owner))
 
@@ -80,18 +98,28 @@ def _no_restart_risk(
         clause = f"{effect.workload} keeps running, but could not replace a pod afterwards"
     risk = Risk(RiskCode.NO_RESTART, effect.workload, clause, why.reason, rows=why.rows)
     return replace(
-        risk, effect=effect, note="cannot restart", weight=weight, shared_cause=why.shared_cause
+        risk,
+        effect=effect,
+        effect_note="cannot restart",
+        sort_weight=weight,
+        shared_cause=why.shared_cause,
     )
 
 
 def _failing_cron_job_runs(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each CronJob whose next run would not start because of the change."""
-    failing = change.next_runs.failing if change.next_runs else {}
+    failing = change.next_cron_job_runs.newly_failing if change.next_cron_job_runs else {}
     for position, (name, run) in enumerate(failing.items()):
         is_affordable = run.job_refusal or run.refusal or run.lack or position < _MAX_EXPLAINED
-        why = run.why() if change.options.max_explained_losses and is_affordable else Summary()
+        why = (
+            run.explain_failure()
+            if change.options.max_explained_losses and is_affordable
+            else Summary()
+        )
         clause = f"the next Job of {name} could not start"
-        risk = Risk(RiskCode.NO_RESTART, name, clause, why.reason, rows=why.rows, weight=(0, 0))
+        risk = Risk(
+            RiskCode.NO_RESTART, name, clause, why.reason, rows=why.rows, sort_weight=(0, 0)
+        )
         yield replace(risk, shared_cause=why.shared_cause)
 
 
@@ -100,7 +128,7 @@ def _refused_next_pods(change: ChangeResult) -> Iterator[Risk]:
 
     The change is not to blame. `check` reports this as a problem of the manifest as it stands.
     """
-    plane = change.plane
+    plane = change.control_plane
     admission = Admission(change.world.snapshot, plane.server)
     already_reported = {
         origin.object
@@ -109,7 +137,7 @@ def _refused_next_pods(change: ChangeResult) -> Iterator[Risk]:
     }
     for target in change.targets:
         name = target.shown_name
-        is_running = target.change == SAME and target.pods_in(change.world)
+        is_running = target.difference == SAME and target.pods_in(change.world)
         if target.rollable is None or not is_running or name in already_reported:
             continue
         refusals = plane.refusals.for_workload(target.item, admission, target.owner)
@@ -120,7 +148,7 @@ def _refused_next_pods(change: ChangeResult) -> Iterator[Risk]:
                 refusal_reason(refusal),
                 tuple(refusal_rows(refusal)),
                 "Its pods run, but none would be replaced after a restart or an eviction.",
-                suspects=suspects.fields_for_refusal(refusal),
+                suspect_fields=suspects.fields_for_refusal(refusal),
                 about=NEXT_ROLLOUT,
             )
             yield Risk.of(RiskCode.NO_RESTART, RiskTopic.MAY_STOP, origin)

@@ -78,7 +78,7 @@ def _check_written_workloads(change: ChangeResult) -> Iterator[Issue]:
         item = target.rollable
         # The rollout of an applied manifest is not part of the simulation, and is still to come.
         has_rollout_to_come = target.shown_name in change.rollouts_to_come
-        start = change.worst.result if has_rollout_to_come else change.placed
+        start = change.worst_run.result if has_rollout_to_come else change.placement_result
         if item is None or not item.needs_spare_capacity or target.why_not_simulated:
             continue
         if (
@@ -99,14 +99,17 @@ def _check_written_workloads(change: ChangeResult) -> Iterator[Issue]:
 def _is_affected(change: ChangeResult, target: Target, item: Rollable) -> bool:
     """Return whether the change may be to blame if the workload's next rollout gets stuck."""
     old = as_rollable(target.before)
-    # `suspected` counts only without a real cluster. In a real one, a new template must answer for
+    # `also_tested_workloads` counts only without a real cluster. In a real one, a new template must answer for
     # a deadlock, even if the manifests before the change (`check --base`) have it too.
-    is_suspected = target.shown_name in change.options.suspected and change.before.assumed_nodes
+    is_suspected = (
+        target.shown_name in change.options.also_tested_workloads
+        and change.before.invented_node_count
+    )
     if strategy_of(item) != strategy_of(old) or is_suspected:
         return True
     if old and not change.options.reports_existing_problems and at_most_restarts(old, item):
         return False  # the change at most restarts the workload
-    return target.change != SAME or _gets_other_additions(change, target)
+    return target.difference != SAME or _gets_other_additions(change, target)
 
 
 def _check_next_rollout(
@@ -117,23 +120,25 @@ def _check_next_rollout(
     `item` is the written workload, and `start` is the simulation after which it is restarted.
     """
     name = target.shown_name
-    if target.dip is not None and isinstance(item, Scalable):
+    if target.replicas_during_dip is not None and isinstance(item, Scalable):
         # Like this apply, the next one lowers the replicas that an autoscaler has set.
-        item = item.with_replicas(target.dip)
+        item = item.with_replicas(target.replicas_during_dip)
     # The versions to roll out in turn: the written one if that is still to come, then a restart.
     versions: list[Rollable] = [item] if name in change.rollouts_to_come else []
     versions.append(with_restart_annotation(item))
 
     is_simulated = _needs_simulation(change, target, item)
     if is_simulated:
-        next_rollout = assess_alone(Rollout(change.plane, start.snapshot, versions), change.detect)
-        # A `finding` is a certain or a possible deadlock. One that `needs_recovery` comes only from
+        next_rollout = assess_alone(
+            Rollout(change.control_plane, start.snapshot, versions), change.detect
+        )
+        # A `is_problem` is a certain or a possible deadlock. One that `needs_recovery` comes only from
         # pods that are not Ready today.
-        analysis = next_rollout.rollout
-        gets_stuck = analysis.outcome.finding and not analysis.needs_recovery
+        analysis = next_rollout.worst_rollout
+        gets_stuck = analysis.outcome.is_problem and not analysis.needs_recovery
         obstacle = _summarize_rollout(next_rollout) if gets_stuck else None
     else:  # a test of one extra pod gives the same answer faster
-        obstacle = _why_no_extra_pod(start.world, change.plane.scheduler, target)
+        obstacle = _why_no_extra_pod(start.world, change.control_plane.scheduler, target)
     if obstacle is None:
         return
     # The change is not to blame if a rollout would get stuck without it too. Some commands ask for
@@ -149,30 +154,34 @@ def _check_next_rollout(
 
     # Only an apply of manifests keeps the rollout below for the search for fixes. In any other
     # change, the next rollout is a risk of the simulation itself.
-    is_apply = change.placement is not None
+    is_apply = change.separate_placement_result is not None
     # Repeat the rollout without other workloads, to see whether they are the cause.
     isolated = None
     if change.options.max_explained_losses:  # off while a fix is tested, which needs no cause
-        rollout = Rollout(change.plane, _without_other_workloads(start, target.owner), versions)
-        isolated = assess_alone(rollout, change.detect, undo=is_apply and change.options.undo)
-    if isolated and isolated.rollout.outcome is RolloutOutcome.DEADLOCK and not was_stuck:
+        rollout = Rollout(
+            change.control_plane, _without_other_workloads(start, target.owner), versions
+        )
+        isolated = assess_alone(
+            rollout, change.detect, undo=is_apply and change.options.simulates_rollback
+        )
+    if isolated and isolated.worst_rollout.outcome is RolloutOutcome.DEADLOCK and not was_stuck:
         topic = RiskTopic.NEVER_ROLLS
         headline = f"no later rollout of {name} could complete"
     else:
         topic = RiskTopic.MAY_STOP
         headline = f"in today's cluster, the next rollout of {name} would get stuck"
-    if isolated and isolated.rollout.outcome.finding:
+    if isolated and isolated.worst_rollout.outcome.is_problem:
         outlook = "A rollout would get stuck even without the other workloads."
         origin = replace(
             _build_origin(name, headline, _summarize_rollout(isolated), outlook),
             facts=AssessedRollout(isolated) if is_apply else None,
-            suspects=suspected_fields(isolated.rollout, item),
-            has_assumptions=True,
+            suspect_fields=suspected_fields(isolated.worst_rollout, item),
+            states_assumptions=True,
         )
     else:
         outlook = "Without the other workloads, a rollout would have room too."
         origin = _build_origin(name, headline, obstacle, outlook)
-        origin = replace(origin, has_assumptions=is_simulated)
+        origin = replace(origin, states_assumptions=is_simulated)
     yield Risk.of(RiskCode.NO_ROLLOUT, topic, origin)
 
 
@@ -182,7 +191,7 @@ def _needs_simulation(change: ChangeResult, target: Target, item: Rollable) -> b
     has_claims = spec.resource_claims or any(map(_has_claim, spec.volumes))
     # The rollout of a custom kind may need more than one extra pod, as blue-green does.
     # `max_explained_losses` is 0 while a fix is tested, which makes do with the quick test.
-    is_custom = BY_TYPE[type(item)].custom and change.options.max_explained_losses
+    is_custom = BY_TYPE[type(item)].is_custom and change.options.max_explained_losses
     return bool(
         target.shown_name in change.rollouts_to_come
         or has_claims
@@ -196,14 +205,16 @@ def _was_stuck(change: ChangeResult, target: Target) -> bool:
     """Return whether a rollout would get stuck without the change too."""
     if (old := as_rollable(target.before)) is None:
         return False
-    restart = Rollout(change.plane, change.world.initial.snapshot, [with_restart_annotation(old)])
+    restart = Rollout(
+        change.control_plane, change.world.initial.snapshot, [with_restart_annotation(old)]
+    )
     return not restart.simulate().succeeds
 
 
 def _workloads_under_changed_quotas(change: ChangeResult) -> Iterator[Target]:
     """Yield the running workloads of the namespaces where a quota or a LimitRange is written."""
     before = change.before
-    world = change.placed.world
+    world = change.placement_result.world
     if not (change.looks_ahead and world.snapshot.all(ResourceQuota)):
         return
     namespaces: set[str] = set()
@@ -232,32 +243,32 @@ def _check_against_quotas(change: ChangeResult, target: Target) -> Iterator[Risk
     """Yield a risk if a quota stops the next rollout, which would complete without the change."""
     item = target.rollable
     old = as_rollable(target.before)
-    start = change.placed
+    start = change.placement_result
     if item is None or old is None or not _may_exceed_quota(start.world, target, item):
         return
     # The annotation needs a value of its own, as the change may have restarted the workload too.
     restarted = with_restart_annotation(item, "next")
-    rollout = Rollout(change.plane, start.snapshot, [restarted])
+    rollout = Rollout(change.control_plane, start.snapshot, [restarted])
     run = rollout.simulate()
     refusal = run.world.refusal_of(target.owner) or _refused_claim(run.world, target)
     if run.succeeds or not isinstance(refusal, QuotaRefusal):
         return
-    without_change = Rollout(change.plane, change.before, [with_restart_annotation(old)])
+    without_change = Rollout(change.control_plane, change.before, [with_restart_annotation(old)])
     if not without_change.simulate().succeeds:
         return
     is_for_surge = item.needs_spare_capacity and refusal.resource != REPLICA_SETS
-    quota = ObjectName(ResourceQuota.kind_name, item.namespace, refusal.name)
+    quota = ObjectName(ResourceQuota.kind_name, item.namespace, refusal.object_name)
     origin = RiskOrigin(
         target.shown_name,
         f"the next rollout of {target.shown_name} would get stuck",
         refusal_reason(refusal),
         (*refusal_rows(refusal), *([_SURGE_ROW] if is_for_surge else [])),
         "Its pods keep running.",
-        suspects=(SuspectField(("spec", "hard", refusal.resource), object=quota),),
+        suspect_fields=(SuspectField(("spec", "hard", refusal.resource), object=quota),),
         about=NEXT_ROLLOUT,
         refusal=refusal,
     )
-    is_apply = change.placement is not None
+    is_apply = change.separate_placement_result is not None
     # The facts serve the search for fixes. `max_explained_losses` is 0 while a fix is tested.
     if is_apply and change.options.max_explained_losses:
         origin = replace(origin, facts=AssessedRollout(assess_alone(rollout, change.detect)))
@@ -286,7 +297,7 @@ def _may_exceed_quota(world: World, target: Target, item: Rollable) -> bool:
     is_resized = any(
         (pod.requests, pod.limits) != (new_pod.requests, new_pod.limits) for pod in pods
     )
-    if is_resized or BY_TYPE[type(item)].custom:  # room for the first new pod may not be enough
+    if is_resized or BY_TYPE[type(item)].is_custom:  # room for the first new pod may not be enough
         return world.admission.quota_refusal(new_pod, beside=len(pods)) is not None
     return item.needs_spare_capacity and world.admission.quota_refusal(new_pod) is not None
 
@@ -297,13 +308,13 @@ def _build_origin(name: ObjectName, headline: str, why: Summary, outlook: str = 
     rows = why.rows if has_strategy else (*why.rows, _SURGE_ROW)
     outlook = f"Its pods can run. {outlook}".strip()
     return RiskOrigin(
-        name, headline, why.cause, rows, outlook, suspects=STRATEGY, about=NEXT_ROLLOUT
+        name, headline, why.cause, rows, outlook, suspect_fields=STRATEGY, about=NEXT_ROLLOUT
     )
 
 
 def _summarize_rollout(result: ChangeResult) -> Summary:
     """Return why a simulated rollout gets stuck."""
-    detail = Row(Label.WHY, result.rollout.reported_run.reason, is_detail=True)
+    detail = Row(Label.WHY, result.worst_rollout.shown_run_report.reason, is_detail=True)
     return Summary(rollout_cause(result), (*rollout_rows(result), detail))
 
 
@@ -312,7 +323,7 @@ def _gets_other_additions(change: ChangeResult, target: Target) -> bool:
 
     Another manifest can do that, such as a Namespace with a label that turns on a sidecar.
     """
-    server = change.plane.server
+    server = change.control_plane.server
     pod_before = next_pod_of(target.item, Admission(change.before, server))
     pod_after = next_pod_of(target.item, Admission(change.world.snapshot, server))
     return bool(additions_of(pod_after)) and pod_before.spec != pod_after.spec
@@ -376,7 +387,8 @@ def _why_no_extra_pod(world: World, scheduler: Scheduler, target: Target) -> Sum
     if scale_up is not None and scale_up.adds:
         return None
     evidence = replace(
-        evidence_without_autoscaler(scheduler, extra_pod.pod, world.cluster), planned=True
+        evidence_without_autoscaler(scheduler, extra_pod.pod, world.cluster),
+        is_from_unapplied_manifest=True,
     )
     return pending_summary(with_autoscaler(evidence, world), "one more pod")
 

@@ -33,7 +33,7 @@ class _Loss(Record):
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each workload that cannot lose a node. The risk names the worst node."""
-    if not change.options.node_loss:
+    if not change.options.tests_node_loss:
         return
     target_by_pod = {
         live.key: target for target in change.targets for live in target.pods_in(change.world)
@@ -76,12 +76,14 @@ def _simulate_node_loss(
         return
     # The taint out-of-service removes the pods and frees their disks, so they can move.
     failure = FailNodes((node,), out_of_service=True)
-    result = run(change.plane, change.worst.result.snapshot, Change((failure, Settle())))
+    result = run(
+        change.control_plane, change.worst_run.result.snapshot, Change((failure, Settle()))
+    )
     world = result.world
     for name, target in targets_on_node.items():
-        effect = result.reader.effect(target.owner)
+        effect = result.effect_reader.effect_on(target.owner)
         waiting = (live for live in active_pods_of(target.owner, world.store) if not live.node)
         # Pods of a scheduler that is not simulated stay Pending here, but may fit in reality.
         undecided = sum(not world.scheduler.serves(live.view) for live in waiting)
         lost = effect.evicted.max
-        yield name, _Loss(node, lost, min(effect.unplaced - undecided, lost))
+        yield name, _Loss(node, lost, min(effect.unplaced_count - undecided, lost))

@@ -40,9 +40,9 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     if not (conditions and change.options.tests_possible_rollouts):
         return
 
-    rolling_anyway = {target.owner for target in change.targets if target.change == CHANGED}
-    after = change.worst.result.snapshot
-    proof = CapacityProof(change.plane, after)
+    rolling_anyway = {target.owner for target in change.targets if target.difference == CHANGED}
+    after = change.worst_run.result.snapshot
+    proof = CapacityProof(change.control_plane, after)
     for owner, condition in conditions.items():
         if owner in rolling_anyway:
             continue
@@ -50,9 +50,9 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         if not (isinstance(item, Rollable) and item.desired_pods and item.replaces_pods):
             continue
         # The proof is a quick test that saves the simulation of a harmless rollout.
-        if item.paused or (proof.proves(item) and proof.stays_up(item)):
+        if item.paused or (proof.proves_completion(item) and proof.keeps_enough_ready(item)):
             continue
-        rollout = Rollout(change.plane, after, [with_restart_annotation(item)])
+        rollout = Rollout(change.control_plane, after, [with_restart_annotation(item)])
         assessment = assess_alone(rollout, change.detect).assessment
         issues: list[Issue] = []
         if assessment.risks:
@@ -81,5 +81,11 @@ def _as_possible(risk: Risk, condition: str) -> Risk:
     outcome = ChangeOutcome.COMPLETES  # nothing shows that the rollout starts
     clause = f"{condition}, {risk.clause}"
     return replace(
-        risk, clause=clause, is_certain=False, outcome=outcome, effect=None, origin=None, part=""
+        risk,
+        clause=clause,
+        is_certain=False,
+        outcome_override=outcome,
+        effect=None,
+        origin=None,
+        change_part="",
     )

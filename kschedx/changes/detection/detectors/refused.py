@@ -45,25 +45,28 @@ def _refused_drain(change: ChangeResult) -> Iterator[Risk]:
     if not drain or not (first_blocked := drain.first_blocked):
         return
     blocked_pod, _ = first_blocked
-    if blocked_pod.why in NEEDED_OPTION:
+    if blocked_pod.block_reason in NEEDED_OPTION:
         is_certain = drain.outcome is DrainOutcome.STUCK
-        clause = f"{drain.subject} {certainty_verb(is_certain=is_certain)} fail"
-        nodes = drain.worst.maintenance.nodes
-        subject = RiskSubject.of(Aspect.DRAIN, *nodes, blocked_pod.why, is_certain)
+        clause = f"{drain.change_text} {certainty_verb(is_certain=is_certain)} fail"
+        nodes = drain.worst_run.maintenance.nodes
+        subject = RiskSubject.of(Aspect.DRAIN, *nodes, blocked_pod.block_reason, is_certain)
         cause = change.summaries[DRAIN].cause
         risk = Risk(RiskCode.REFUSED, None, clause, cause, is_certain, subject=subject)
         yield replace(
-            risk, outcome=ChangeOutcome.STUCK, line=change.line_of_stuck_drain, part=DRAIN
+            risk,
+            outcome_override=ChangeOutcome.STUCK,
+            script_line=change.line_of_stuck_drain,
+            change_part=DRAIN,
         )
 
 
 def _refused_rollouts(change: ChangeResult) -> Iterator[Risk]:
     for rollout in change.rollouts:
         if rollout.is_refused:
-            owner = rollout.worst.owner
-            clause = f"{rollout.subject} would be refused"
+            owner = rollout.worst_run.owner
+            clause = f"{rollout.change_text} would be refused"
             risk = Risk(RiskCode.REFUSED, rollout.name, clause, change.summaries[owner].reason)
-            yield replace(risk, outcome=ChangeOutcome.STUCK, part=owner)
+            yield replace(risk, outcome_override=ChangeOutcome.STUCK, change_part=owner)
 
 
 def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
@@ -84,7 +87,13 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
             clause = f"{end.command.name} would fail"
             subject = RiskSubject.of(Aspect.COMMAND, end.command.name, error.subject)
             risk = Risk(
-                RiskCode.REFUSED, None, clause, error.message, rows=rows, line=line, subject=subject
+                RiskCode.REFUSED,
+                None,
+                clause,
+                error.message,
+                rows=rows,
+                script_line=line,
+                subject=subject,
             )
             writes = (
                 [error.write]
@@ -92,14 +101,16 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
                 else end.request.refused_writes
             )
             refused_fields = tuple((write.name, write.first_refusal.field) for write in writes)
-            yield replace(risk, refused=refused_fields)
+            yield replace(risk, refused_fields=refused_fields)
         # A read-only command can end a script too, such as `kubectl diff` under `set -e`.
         # One that `never_ends` is left to the detector `stuck`.
         if (clause := command.interruption_clause) and not end.request.never_ends:
-            why = end.request.interruption
+            why = end.request.interruption_reason
             is_certain = not end.request.is_interruption_uncertain
             subject = RiskSubject.of(Aspect.INTERRUPTION, end.command.name, line, is_certain)
-            yield Risk(RiskCode.REFUSED, None, clause, why, is_certain, line=line, subject=subject)
+            yield Risk(
+                RiskCode.REFUSED, None, clause, why, is_certain, script_line=line, subject=subject
+            )
 
 
 def risk_of_refusal(topic: RiskTopic, origin: RiskOrigin) -> Risk:
@@ -109,7 +120,9 @@ def risk_of_refusal(topic: RiskTopic, origin: RiskOrigin) -> Risk:
     risk = Risk.of(code, topic, origin)
     refused_fields = ((origin.object, origin.about),)
     # Whether an unknown field is refused depends on how the manifest is applied.
-    return replace(risk, is_certain=topic is not RiskTopic.UNKNOWN_FIELD, refused=refused_fields)
+    return replace(
+        risk, is_certain=topic is not RiskTopic.UNKNOWN_FIELD, refused_fields=refused_fields
+    )
 
 
 def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:
@@ -122,12 +135,12 @@ def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:
     }
     for write in writes:
         # Helm's merge may take defaults out of the typed object, which the server fills in again.
-        keeps_fields = write.before.typed and write.is_fully_compared and not write.changes
+        keeps_fields = write.before.typed_object and write.is_fully_compared and not write.changes
         if isinstance(write, Refused) or (keeps_fields and not write.starts_rollout):
             continue
         if not write.may_be_unchanged:
             names_by_verb[_verb_for(write)].append(str(write.name))
-        elif write.before.typed is None and not write.is_fully_compared:
+        elif write.before.typed_object is None and not write.is_fully_compared:
             # The input does not say whether the object exists.
             names_by_verb["writes"].append(str(write.name))
     clauses = [f"{verb} {join_few_names(names)}" for verb, names in names_by_verb.items() if names]
@@ -136,12 +149,14 @@ def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:
 
 
 def _verb_for(write: Write) -> str:
-    new = write.after.typed
+    new = write.after.typed_object
     if isinstance(write, Deleted):
         return "deletes"
     if write.starts_rollout and isinstance(new, Rollable) and new.replaces_pods and not new.paused:
         return "rolls out"
-    return "creates" if write.before.typed is None and not write.before.document else "changes"
+    return (
+        "creates" if write.before.typed_object is None and not write.before.document else "changes"
+    )
 
 
 def _location_rows(error: KschedxError, refused: Sequence[Refused]) -> Iterator[Row]:
@@ -151,7 +166,7 @@ def _location_rows(error: KschedxError, refused: Sequence[Refused]) -> Iterator[
     from kschedx.input.files.field_positions import ManifestText
 
     for write in refused:
-        named = write.named
+        named = write.requested_object
         refusal = write.first_refusal
         # A file may have the same object twice.
         is_of_error = (write.name, refusal) == (error.write.name, error.write.first_refusal)

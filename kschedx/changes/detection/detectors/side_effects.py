@@ -26,14 +26,18 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the side effects of the drain, the rollouts, the commands and the written workloads."""
     if change.drain:
         for subject, clause in change.drain.summarizer(change.effects).side_effects():
-            yield Risk(RiskCode.SIDE_EFFECT, None, clause, part=DRAIN, subject=subject)
+            yield Risk(RiskCode.SIDE_EFFECT, None, clause, change_part=DRAIN, subject=subject)
     yield from _rollout_side_effects(change)
     for command in change.commands:
         for write in command.end.writes:
-            workload = write.name if isinstance(write.after.typed, PodOwner) else None
+            workload = write.name if isinstance(write.after.typed_object, PodOwner) else None
             for subject, clause in _mistakes_in(write, is_patch=command.is_patch):
                 yield Risk(
-                    RiskCode.SIDE_EFFECT, workload, clause, line=command.line, subject=subject
+                    RiskCode.SIDE_EFFECT,
+                    workload,
+                    clause,
+                    script_line=command.line,
+                    subject=subject,
                 )
     yield from _tiny_memory_risks(change)
     if (
@@ -46,24 +50,32 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
 
 def _rollout_side_effects(change: ChangeResult) -> Iterator[Risk]:
     for rollout in change.rollouts:
-        owner = rollout.worst.owner
+        owner = rollout.worst_run.owner
         # A DaemonSet with a misspelt nodeSelector completes its rollout, but on no node.
         if rollout.why_without_pods:
             clause = f"{rollout.name} gets no pod"
             subject = RiskSubject.of(Aspect.NO_PODS)
-            yield Risk(RiskCode.SIDE_EFFECT, rollout.name, clause, part=owner, subject=subject)
-        if warning := rollout.worst.controller.warning:
+            yield Risk(
+                RiskCode.SIDE_EFFECT, rollout.name, clause, change_part=owner, subject=subject
+            )
+        if warning := rollout.worst_run.controller.warning:
             subject = RiskSubject.of(Aspect.CONTROLLER_WARNING)
-            yield Risk(RiskCode.SIDE_EFFECT, rollout.name, warning, part=owner, subject=subject)
+            yield Risk(
+                RiskCode.SIDE_EFFECT, rollout.name, warning, change_part=owner, subject=subject
+            )
 
 
 def _mistakes_in(write: Write, *, is_patch: bool) -> Iterator[tuple[RiskSubject, str]]:
     """Yield each probable mistake in a write that the API server accepts, with a clause on it."""
     # For example, a JSON merge patch replaces the whole list of containers.
-    if is_patch and _has_requests(write.before.typed) and not _has_requests(write.after.typed):
+    if (
+        is_patch
+        and _has_requests(write.before.typed_object)
+        and not _has_requests(write.after.typed_object)
+    ):
         subject = RiskSubject.of(Aspect.REMOVED_REQUESTS, write.name)
         yield subject, f"the patch would remove all resource requests of {write.name}"
-    if ignored := write.validation.ignored:
+    if ignored := write.validation.ignored_by_server:
         paths = [unknown.field for unknown in ignored]
         subject = RiskSubject.of(Aspect.IGNORED_FIELDS, write.name, *paths)
         fields = noun_and_names("unknown field", paths)
@@ -109,7 +121,7 @@ def _tiny_memory_requests(item: Object | None) -> set[str]:
 
 def _fields_without_effect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each workload whose pods have fields that the scheduler is too old for."""
-    scheduler = change.plane.scheduler
+    scheduler = change.control_plane.scheduler
     for target in change.targets:
         pod = Pod(metadata=target.item.metadata, spec=target.template.spec)
         if fields := scheduler.unknown_fields(change.world.cluster.view(pod)):
@@ -122,7 +134,9 @@ def _fields_without_effect(change: ChangeResult) -> Iterator[Risk]:
                 f"{target.shown_name} has {inflect(len(fields), 'a field', 'fields')} "
                 "without effect",
                 message,
-                suspects=tuple(suspects.in_pod(*suspect.path) for suspect in suspected_fields),
+                suspect_fields=tuple(
+                    suspects.in_pod(*suspect.path) for suspect in suspected_fields
+                ),
                 cause=(message,),
             )
             yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.UNKNOWN_FIELD, origin)

@@ -45,7 +45,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     )
     # A script may have a command whose effect is not simulated, and that could remove the cause.
     # All commands share one run, so the first one speaks for the script.
-    if change.commands and change.commands[0].run.may_be_unblocked:
+    if change.commands and change.commands[0].simulated_script.may_be_unblocked:
         yield from map(_unless_helped, risks)
     else:
         yield from risks
@@ -60,7 +60,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         yield Risk.of(code, topic, origin)
     for write in change.writes:
         # The simulation creates a Workload's pods itself, but not those of a kind such as CronJob.
-        if write.dry_run.pod_refusal and not isinstance(write.after.typed, Workload):
+        if write.dry_run.pod_refusal and not isinstance(write.after.typed_object, Workload):
             name = without_api_group(write.name)
             headline = f"the API server would refuse the pods of {name}"
             origin = RiskOrigin(name, headline, write.dry_run.pod_refusal, about="invalid")
@@ -81,11 +81,11 @@ def _stuck_drain(change: ChangeResult) -> Iterator[Risk]:
     if not drain or not (first_blocked := drain.first_blocked):
         return
     blocked_pod, workload = first_blocked
-    if blocked_pod.why in NEEDED_OPTION:
+    if blocked_pod.block_reason in NEEDED_OPTION:
         return  # kubectl asks for an option such as --force, which the detector `refused` reports
     summary = change.drain_summary
     is_certain = drain.outcome is DrainOutcome.STUCK
-    clause = f"{drain.subject} {certainty_verb(is_certain=is_certain)} get stuck"
+    clause = f"{drain.change_text} {certainty_verb(is_certain=is_certain)} get stuck"
     cause = summary.cause
     if summary.is_conditional:  # the cause begins with "if", and so continues the clause
         clause = f"{clause} {cause}"
@@ -93,30 +93,34 @@ def _stuck_drain(change: ChangeResult) -> Iterator[Risk]:
     elif summary.stuck_workload:
         clause += f" at {summary.stuck_workload}"
     line = change.line_of_stuck_drain
-    yield Risk(RiskCode.STUCK, workload, clause, cause, is_certain, line=line, part=DRAIN)
+    yield Risk(
+        RiskCode.STUCK, workload, clause, cause, is_certain, script_line=line, change_part=DRAIN
+    )
 
 
 def _stuck_rollouts(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each rollout that deadlocks, or may deadlock."""
     for rollout in change.rollouts:
-        # A `finding` is a certain or a possible deadlock.
-        if not rollout.outcome.finding:
+        # A `is_problem` is a certain or a possible deadlock.
+        if not rollout.outcome.is_problem:
             continue
-        owner = rollout.worst.owner
+        owner = rollout.worst_run.owner
         is_certain = rollout.outcome is RolloutOutcome.DEADLOCK
-        when = rollout.run.deadlock_point
-        if rollout.new_pod:
+        when = rollout.run_report.deadlock_suffix
+        if rollout.blocking_new_pod:
             when = ", but only if a pod that does not exist yet arrives at the wrong moment"
-        clause = f"{rollout.subject} {certainty_verb(is_certain=is_certain)} deadlock{when}"
+        clause = f"{rollout.change_text} {certainty_verb(is_certain=is_certain)} deadlock{when}"
         summary = change.summaries[owner]
-        risk = Risk(RiskCode.STUCK, rollout.name, clause, summary.reason, is_certain, part=owner)
-        is_down = not rollout.new_pod and rollout.run.deadlocks_without_pods
+        risk = Risk(
+            RiskCode.STUCK, rollout.name, clause, summary.reason, is_certain, change_part=owner
+        )
+        is_down = not rollout.blocking_new_pod and rollout.run_report.deadlocks_without_pods
         yield replace(risk, says_is_down=is_down, shared_cause=summary.shared_cause)
 
 
 def _unfinished_workloads(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each written Job or bare pod that is known to fail, or not to start."""
-    for owner in change.unfinished:
+    for owner in change.unfinished_workloads:
         if why_undecided(change.world, owner):
             continue
         why = why_pods_are_missing(change.world, owner)
@@ -135,7 +139,7 @@ def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
     for command in stuck_drains[1:]:  # `_stuck_drain` reports the first one, with its cause
         clause = f"{command.end.command.name} would get stuck too"
         subject = RiskSubject.of(Aspect.COMMAND, command.end.command.name)
-        yield Risk(RiskCode.STUCK, None, clause, line=command.line, subject=subject)
+        yield Risk(RiskCode.STUCK, None, clause, script_line=command.line, subject=subject)
     for command in change.commands:
         request = command.end.request
         line = command.line
@@ -154,7 +158,7 @@ def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
                 why.reason,
                 is_certain,
                 rows=why.rows,
-                line=line,
+                script_line=line,
                 subject=subject,
             )
         # A read-only command such as `kubectl get --watch` keeps later commands from running.
@@ -163,8 +167,10 @@ def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
             subject = RiskSubject.of(
                 Aspect.INTERRUPTION, command.end.command.name, line, is_certain
             )
-            cause = request.interruption
-            yield Risk(RiskCode.STUCK, None, clause, cause, is_certain, line=line, subject=subject)
+            cause = request.interruption_reason
+            yield Risk(
+                RiskCode.STUCK, None, clause, cause, is_certain, script_line=line, subject=subject
+            )
 
 
 def risk_of_later_obstacle(topic: RiskTopic, origin: RiskOrigin) -> Risk:
@@ -175,4 +181,6 @@ def risk_of_later_obstacle(topic: RiskTopic, origin: RiskOrigin) -> Risk:
 def _unless_helped(risk: Risk) -> Risk:
     """Return the risk as one that a command whose effect is not simulated may remove."""
     clause = f"unless another command helps, {risk.clause}"
-    return replace(risk, clause=clause, is_certain=False, outcome=ChangeOutcome.NOT_CHECKED)
+    return replace(
+        risk, clause=clause, is_certain=False, outcome_override=ChangeOutcome.NOT_CHECKED
+    )

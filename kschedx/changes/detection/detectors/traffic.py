@@ -44,9 +44,9 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     before = change.before
     after = change.world.snapshot
     endpoints = Endpoints(change)
-    changed = [target for target in change.targets if target.change == CHANGED]
-    # `assumed_nodes` stands for `check --no-cluster`, where the manifests have all known Services.
-    if not (before.read(Service) or before.assumed_nodes):
+    changed = [target for target in change.targets if target.difference == CHANGED]
+    # `invented_node_count` stands for `check --no-cluster`, where the manifests have all known Services.
+    if not (before.was_read(Service) or before.invented_node_count):
         for target in changed:
             if _may_leave_service(target, endpoints):
                 yield _unread_services_doubt(target)
@@ -67,7 +67,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
                     f"{what}, {_NOT_SIMULATED}",
                     subject=Uncertainty.DETACHED_SERVICE.of(new is None),
                 )
-        elif new and before.assumed_nodes and _has_endpoints(new) and backends:
+        elif new and before.invented_node_count and _has_endpoints(new) and backends:
             yield from _doubts_without_cluster(new, backends, endpoints)
 
 
@@ -97,18 +97,18 @@ def _keys_with_new_selector(change: ChangeResult) -> set[str]:
     """Return the keys of the Services whose selector any request changes, if only for a time."""
     keys: set[str] = set()
     for write in change.writes:
-        if not isinstance(write.before.typed, Service):
+        if not isinstance(write.before.typed_object, Service):
             continue
         if any(difference.path[:2] == ("spec", "selector") for difference in write.changes):
-            keys.add(key_of(write.before.typed))
+            keys.add(key_of(write.before.typed_object))
     return keys
 
 
 def _relabelled_pods(change: ChangeResult) -> Iterator[Pod]:
     """Yield the existing pods whose labels a request changes."""
     for write in change.writes:
-        old = write.before.typed
-        new = write.after.typed
+        old = write.before.typed_object
+        new = write.after.typed_object
         if isinstance(old, Pod) and isinstance(new, Pod) and old.labels != new.labels:
             yield old
 
@@ -257,7 +257,7 @@ class _KeptService(Record, dict=True):
                 f"port {new_target.number} of container {new_target.container}, "
                 f"and no longer port {old_target.number} of container {old_target.container}",
                 (Row(Label.FOUND, clash),),
-                suspects=(
+                suspect_fields=(
                     replace(_port_name_field(new_target.container, port), object=workload),
                     replace(_port_field(port), object=name),
                 ),
@@ -359,7 +359,7 @@ class _KeptService(Record, dict=True):
                 Row(Label.NEEDS, f"pods with {needed_labels}"),
                 Row(Label.FOUND, f"the pods of {workload.kind} {workload.name} {predicate}"),
             ),
-            suspects=(
+            suspect_fields=(
                 *(SuspectField(("spec", "selector", key), object=name) for key in unmatched),
                 SuspectField(("spec", "template", "metadata", "labels"), object=workload),
             ),
@@ -395,7 +395,7 @@ class _KeptService(Record, dict=True):
                 Row(Label.NEEDS, f"a container port named {wanted}"),
                 Row(Label.FOUND, f"the pods of {workload.kind} {workload.name} have {actual}"),
             ),
-            suspects=(
+            suspect_fields=(
                 replace(_port_field(port), object=name),
                 replace(suspects.in_pod("containers", "ports", "name"), object=workload),
             ),
@@ -481,7 +481,7 @@ def _service_risk(origin: RiskOrigin, workload: ObjectName, change: ChangeResult
         origin = replace(origin, object=workload, about=str(service))
     risk = Risk.of(RiskCode.NO_ENDPOINTS, RiskTopic.NO_ENDPOINTS, origin)
     subject = RiskSubject.of(Aspect.SERVICE, service)
-    return replace(risk, workload=None, others=(service,), subject=subject)
+    return replace(risk, workload=None, affected_objects=(service,), subject=subject)
 
 
 def _service_doubt(
@@ -493,5 +493,5 @@ def _service_doubt(
     """
     name = ObjectName.of(service)
     all_fields = (*fields, *suspects.fields_at("spec.selector"))
-    origin = RiskOrigin(name, f"{name} {what}", why, suspects=all_fields, about=_ABOUT)
+    origin = RiskOrigin(name, f"{name} {what}", why, suspect_fields=all_fields, about=_ABOUT)
     return Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False, details=subject)

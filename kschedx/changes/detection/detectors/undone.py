@@ -43,7 +43,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     for command in change.commands:
         for write in command.end.request.writes:
             risks = _undone_write(write, change.before, is_by_hand=True)
-            yield from (replace(risk, line=command.line) for risk in risks)
+            yield from (replace(risk, script_line=command.line) for risk in risks)
     # These writes apply manifests. A deploy tool follows its manifests, and does not undo them.
     for write in change.options.writes:
         yield from _undone_write(write, change.before, is_by_hand=False)
@@ -52,17 +52,20 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     for target in change.options.autoscaled:
         assert target.scaling is not None
         scaling = target.scaling
-        if scaling.drops:
+        if scaling.lowers_replicas:
             yield from _dropped_replicas(target, scaling)
         # The workload exists already, and its autoscaler still works after the apply.
-        elif target.before and not scaling.why_off:
+        elif target.before and not scaling.why_autoscaler_is_off:
             yield from _undone_scaling(
-                target.shown_name, scaling.now, scaling.applied, scaling.limits
+                target.shown_name,
+                scaling.replicas_before_apply,
+                scaling.replicas_after_apply,
+                scaling.limits,
             )
 
     # The subjects are the workloads that the simulation has changed on purpose.
     world = change.world
-    for owner in sorted(world.subjects):
+    for owner in sorted(world.target_workloads):
         old = world.initial.store.workloads.get(owner)
         new = world.store.workloads.get(owner)
         if old and new and (scaler := scaler_of(ObjectIdentity.of(new), world.snapshot)):
@@ -83,7 +86,7 @@ def _undone_scaling(name: ObjectName, old: int, new: int, limits: ReplicaRange) 
         return
     is_certain = not low <= new <= high  # within the range, the metrics decide
     clause = (
-        f"{limits.scaler} {certainty_verb(is_certain=is_certain)} "
+        f"{limits.autoscaler_text} {certainty_verb(is_certain=is_certain)} "
         f"undo the scaling of {name} to {new}"
     )
     cause = f"it keeps {low} to {high} replicas"
@@ -94,7 +97,7 @@ def _undone_scaling(name: ObjectName, old: int, new: int, limits: ReplicaRange) 
 def _dropped_replicas(target: Target, scaling: Scaling) -> Iterator[Risk]:
     """Yield the risks of a manifest that lowers the replicas which an autoscaler has set."""
     # If another manager owns the field, a server-side apply only gets through by force.
-    forced = "with --force-conflicts, " if target.conflicts else ""
+    forced = "with --force-conflicts, " if target.conflicting_command else ""
     clause = f"{forced}{scaling.describe_drop(target.shown_name)}"
     origin = RiskOrigin(
         target.shown_name,
@@ -102,13 +105,18 @@ def _dropped_replicas(target: Target, scaling: Scaling) -> Iterator[Risk]:
         scaling.clause_after_drop,
         (Row(Label.WHY, scaling.cause),) if scaling.cause else (),
         facts=scaling.reset,
-        suspects=suspects.fields_at("spec.replicas"),
+        suspect_fields=suspects.fields_at("spec.replicas"),
     )
-    subject = RiskSubject.of(Aspect.RESET_REPLICAS, scaling.now, scaling.applied)
+    subject = RiskSubject.of(
+        Aspect.RESET_REPLICAS, scaling.replicas_before_apply, scaling.replicas_after_apply
+    )
     risk = Risk(RiskCode.UNDONE, target.shown_name, clause, subject=subject)
-    risk = risk.caused_by(RiskTopic.RESET_REPLICAS, origin, says_same=not forced)
+    risk = risk.with_topic_and_origin(RiskTopic.RESET_REPLICAS, origin, says_same=not forced)
     # Taking more than half of a workload's pods is a risk of its own.
-    if isinstance(target.before, Workload) and 2 * scaling.applied < target.before.replicas:
+    if (
+        isinstance(target.before, Workload)
+        and 2 * scaling.replicas_after_apply < target.before.replicas
+    ):
         yield replace(risk, code=RiskCode.REMOVED)
     yield risk
 
@@ -119,8 +127,8 @@ def _undone_write(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iter
     `is_by_hand` says that a command such as `kubectl patch` makes the write. Otherwise it comes
     from the manifests of a deploy tool, and only an operator can undo it.
     """
-    old = write.before.typed
-    new = write.after.typed
+    old = write.before.typed_object
+    new = write.after.typed_object
     custom_owner = operator_of(old) if old else None
     if old is None or isinstance(old, Pod):
         return
@@ -132,8 +140,8 @@ def _undone_write(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iter
     workload = ObjectName.of(old) if isinstance(old, Workload) else None
 
     manager = managed_by(old, snapshot) if is_by_hand else None
-    # `reverts` says that the deploy tool may take a patch back by itself, as Flux does.
-    if manager and manager.reverts:
+    # `may_revert_patches` says that the deploy tool may take a patch back by itself, as Flux does.
+    if manager and manager.may_revert_patches:
         # Some tools, such as Argo CD, restore only the fields that their manifest sets.
         undoes: bool | None = True  # None means that the tool may undo it
         if manager.keeps_other_fields:
@@ -166,7 +174,7 @@ def _changes_applied_field(write: Write, old: Object, snapshot: Snapshot) -> boo
 
     The tool's next apply takes such a write back. `old` is the object before the write.
     """
-    if write.after.typed is None or not write.after.document:
+    if write.after.typed_object is None or not write.after.document:
         return True  # the next apply creates a deleted object again
     owners = field_owners(old, snapshot)
     schema = schema_in(write.after.document)
@@ -183,12 +191,12 @@ def _changes_applied_field(write: Write, old: Object, snapshot: Snapshot) -> boo
         possibly_applied["f:spec"] = owners.others if owners.server_side else {}
     if any(covers_path(possibly_applied, path, schema) for path in changed_paths):
         return None
-    if write.named and write.named.manifest:
+    if write.requested_object and write.requested_object.manifest:
         return None  # the write is an apply too, and the next apply may remove what it adds
     if snapshot.original_as_read(old) is None:
         # A saved snapshot lacks fields such as env, so the manifest may set those unseen.
         before = as_document(apply_allow_list(old))
-        after = as_document(apply_allow_list(write.after.typed))
+        after = as_document(apply_allow_list(write.after.typed_object))
         visible_paths = {change.path for change in differences(before, after, schema)}
         if changed_paths - visible_paths:
             return None

@@ -78,14 +78,16 @@ class _Need(NamedTuple):
 
 def detect(change: ChangeResult) -> Iterator[Doubt]:
     """Yield a doubt for each changed object and each effect that unread kinds may have on it."""
-    as_read = change.before.as_read or change.before
+    as_read = change.before.before_changes or change.before
     # The cluster of `check --no-cluster` is invented, and has only what the manifests have.
-    if as_read.assumed_nodes or (as_read.complete and not (as_read.unread or as_read.not_asked)):
+    if as_read.invented_node_count or (
+        as_read.complete and not (as_read.unreadable_kinds or as_read.unrequested_kinds)
+    ):
         return
     unmet = [need for needs_of in _NEEDS for need in needs_of(change) if _is_unmet(need, as_read)]
     groups: dict[tuple[ObjectName, str, bool], list[_Need]] = {}
     for need in unmet:
-        is_unreadable = need.kind.kind_name in as_read.unread
+        is_unreadable = need.kind.kind_name in as_read.unreadable_kinds
         groups.setdefault((need.subject, need.effect, is_unreadable), []).append(need)
     rows = _rows_on_input(unmet, as_read) if unmet else ()
     for (subject, effect, is_unreadable), needs in groups.items():
@@ -112,9 +114,9 @@ def _is_unmet(need: _Need, as_read: Snapshot) -> bool:
     is_in_new_namespace = namespace and namespaces and namespace not in namespaces
     if is_in_new_namespace and BY_NAME[need.kind.kind_name].namespaced:
         return False
-    if need.kind.kind_name in as_read.unread:
+    if need.kind.kind_name in as_read.unreadable_kinds:
         return need.if_unreadable
-    return need.if_absent and not as_read.read(need.kind)
+    return need.if_absent and not as_read.was_read(need.kind)
 
 
 def _kind_names(needs: Iterable[_Need]) -> list[str]:
@@ -127,7 +129,7 @@ def _rows_on_input(needs: Sequence[_Need], as_read: Snapshot) -> tuple[Row, ...]
     if Pod.kind_name in kinds:
         return (SAVE_ALL_PODS,)
     rows = how_to_save_rows(as_read, *kinds)
-    if as_read.complete or not as_read.unread.isdisjoint(kinds):
+    if as_read.complete or not as_read.unreadable_kinds.isdisjoint(kinds):
         return rows
     return tuple(
         replace(row, text=f"{row.text}. If there are none, add --complete") for row in rows
@@ -139,7 +141,7 @@ def _changing_writes(change: ChangeResult) -> Iterator[Write]:
     for write in change.writes:
         if isinstance(write, Refused):
             continue
-        if write.before.typed is None or write.has_relevant_change:
+        if write.before.typed_object is None or write.has_relevant_change:
             yield write
 
 
@@ -147,7 +149,7 @@ def _needs_of_new_pods(change: ChangeResult) -> Iterator[_Need]:
     """Yield the kinds that may refuse the pods of a written workload."""
     for target in change.targets:
         name = target.shown_name
-        if target.change == SAME or target.refused or not replicas_of(target.item):
+        if target.difference == SAME or target.refused_fields or not replicas_of(target.item):
             continue
         for kind in _kinds_that_limit_what_is_new(target, change):
             # `missing_fact` reports these kinds for any new pod if they are unreadable.
@@ -163,12 +165,14 @@ def _kinds_that_limit_what_is_new(target: Target, change: ChangeResult) -> Itera
     """Yield the kinds that may refuse a workload's new pods although they admit its old ones."""
     old = target.before
     new = target.item
-    if old is None or target.change == NEW:
+    if old is None or target.difference == NEW:
         yield from (ResourceQuota, LimitRange, Namespace)
         return
     has_other_resources = _resources_of(old) != _resources_of(new)
     # Any other rollout goes on under a full quota, because it may stop an old pod first.
-    surges = target.change == CHANGED and target.rollable and target.rollable.needs_spare_capacity
+    surges = (
+        target.difference == CHANGED and target.rollable and target.rollable.needs_spare_capacity
+    )
     if has_other_resources or surges or replicas_of(new) > replicas_of(old):
         yield ResourceQuota
     if has_other_resources:
@@ -191,7 +195,7 @@ def _needs_of_replicas(change: ChangeResult) -> Iterator[_Need]:
         name = target.shown_name
         old = target.before
         new = target.item
-        if not isinstance(new, Scalable) or not new.replicas or target.refused:
+        if not isinstance(new, Scalable) or not new.replicas or target.refused_fields:
             continue
         if old is None or new.replicas < replicas_of(old):
             yield _Need(
@@ -206,25 +210,29 @@ def _needs_of_written_objects(change: ChangeResult) -> Iterator[_Need]:
     """Yield the kinds that may refuse a write, or have the object that it replaces."""
     for write in _changing_writes(change):
         name = write.name
-        if isinstance(write, Deleted) or isinstance(write.after.typed, Workload):
+        if isinstance(write, Deleted) or isinstance(write.after.typed_object, Workload):
             continue
-        is_claim = isinstance(write.after.typed, PersistentVolumeClaim)
+        is_claim = isinstance(write.after.typed_object, PersistentVolumeClaim)
         is_created = (
-            write.before.typed is None and not write.before.document and write.after.document
+            write.before.typed_object is None and not write.before.document and write.after.document
         )
         if name.namespace and (is_created or (is_claim and write.changes_spec)):
             # A quota can count any kind, but that is rare for other kinds than these.
-            is_usual = is_claim or isinstance(write.after.typed, Pod)
+            is_usual = is_claim or isinstance(write.after.typed_object, Pod)
             yield _Need(
                 name, ResourceQuota, "a {kind} may refuse {name}", is_usual, is_about_outcome=True
             )
         if name.kind == Service.kind_name:
             if _may_redirect_service(write):
                 yield _Need(name, Service, "{name} may lose its endpoints")
-        elif write.after.typed is not None and write.before.typed is None and name.kind in BY_NAME:
+        elif (
+            write.after.typed_object is not None
+            and write.before.typed_object is None
+            and name.kind in BY_NAME
+        ):
             yield _Need(
                 name,
-                type(write.after.typed),
+                type(write.after.typed_object),
                 "{name} may exist already, with other values",
                 is_claim,
             )
@@ -244,11 +252,11 @@ def _needs_of_affected_workloads(change: ChangeResult) -> Iterator[_Need]:
     """Yield the kinds of the workloads that an autoscaler or a budget acts on."""
     for write in _changing_writes(change):
         name = write.name
-        if isinstance(write.after.typed, HorizontalPodAutoscaler):
-            for kind in _kinds_of_missing_target(write.after.typed, change.world.snapshot):
+        if isinstance(write.after.typed_object, HorizontalPodAutoscaler):
+            for kind in _kinds_of_missing_target(write.after.typed_object, change.world.snapshot):
                 yield _Need(name, kind, "a {kind} may be scaled by {name}")
-        elif isinstance(write.after.typed, PodDisruptionBudget):
-            selector = write.after.typed.spec.selector
+        elif isinstance(write.after.typed_object, PodDisruptionBudget):
+            selector = write.after.typed_object.spec.selector
             pods = pods_in_namespace(change.before, name.namespace)
             selected = (pod for pod in pods if may_match(selector, pod.labels))
             for kind in _kinds_of_missing_owners(selected, change.before):
@@ -260,14 +268,14 @@ def _needs_of_manifests(change: ChangeResult) -> Iterator[_Need]:
     if change.manifest_doubts is None:
         return
     for write in _changing_writes(change):
-        new = write.after.typed
-        if (new or write.before.typed) and not isinstance(new, Workload):
+        new = write.after.typed_object
+        if (new or write.before.typed_object) and not isinstance(new, Workload):
             yield _Need(write.name, Pod, "a {kind} may be harmed by the change of {name}")
     for target in change.targets:
         old = target.before
         if not (isinstance(old, Workload) and old.uses_replica_sets and old.replicas):
             continue
-        if target.change == SCALED and not replica_sets_of(change.before, old):
+        if target.difference == SCALED and not replica_sets_of(change.before, old):
             yield _Need(
                 target.shown_name,
                 ReplicaSet,
@@ -302,8 +310,8 @@ def _needs_of_deletions(change: ChangeResult) -> Iterator[_Need]:
         for kind in _kinds_of_missing_owners(pods, change.before):
             yield _Need(name, kind, _GOES_ALONG)
     for write in _changing_writes(change):
-        old = write.before.typed
-        if write.after.typed is not None or orphans_dependents(write):
+        old = write.before.typed_object
+        if write.after.typed_object is not None or orphans_dependents(write):
             continue
         # If the set has pods, `lost_unread_claims` names its claims.
         is_idle_set = (
@@ -325,21 +333,21 @@ def _deleted_operator_resources(change: ChangeResult) -> Iterator[ObjectName]:
 
 def _needs_of_later_runs(change: ChangeResult) -> Iterator[_Need]:
     """Yield the CronJobs as a need of each part of the change that may stop their next runs."""
-    if change.next_runs is None:
+    if change.next_cron_job_runs is None:
         return
     effect = "a {kind} may lose its next run by the change of {name}"
     rules = (LimitRange, Namespace, PriorityClass, ResourceQuota, RuntimeClass, ServiceAccount)
     for write in _changing_writes(change):
-        item = write.after.typed or write.before.typed
-        is_created = write.before.typed is None
+        item = write.after.typed_object or write.before.typed_object
+        is_created = write.before.typed_object is None
         is_new_class = is_created and not isinstance(item, LimitRange | ResourceQuota)
         if isinstance(item, rules) and not is_new_class:
             yield _Need(write.name, CronJob, effect)
-    for address, contents in sorted(change.world.snapshot.rewritten.items()):
+    for address, contents in sorted(change.world.snapshot.written_configs.items()):
         if contents.may_lack_any:
             yield _Need(ObjectName(*address), CronJob, effect)
     # One of them is enough, or a drain would have this doubt for each node.
-    for name in islice(change.next_runs.takers_of_room(), 1):
+    for name in islice(change.next_cron_job_runs.takers_of_room(), 1):
         yield _Need(name, CronJob, effect, if_absent=False)
 
 

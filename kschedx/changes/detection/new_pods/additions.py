@@ -39,10 +39,10 @@ def assumed_additions(
     `origins` are the problems that are reported. A workload is left out if the report of its
     problem states the assumptions already.
     """
-    already_stated = {origin.object for origin in origins if origin.has_assumptions}
+    already_stated = {origin.object for origin in origins if origin.states_assumptions}
     admission = Admission(applied.with_non_workloads, applied.control_plane.server)
     for target in applied.targets:
-        if target.change == SAME or target.shown_name in already_stated:
+        if target.difference == SAME or target.shown_name in already_stated:
             continue
         for clause in describe_additions([next_pod_of(target.item, admission)], assumed=True):
             yield AssumedAddition(clause, target.shown_name)
@@ -64,7 +64,7 @@ def workloads_under_new_policies(applied: SimulatedApply) -> Iterator[tuple[Obje
 
     Only new policies count, because running pods show the effect of the existing ones.
     """
-    written = applied.plan.manifests.objects.all(MutatingAdmissionPolicy)
+    written = applied.plan.manifests.applied_objects.all(MutatingAdmissionPolicy)
     existing = applied.before.all(MutatingAdmissionPolicy)
     # `webhooks` gives a policy's match rules in the same form as those of a webhook.
     matchers = [

@@ -36,7 +36,7 @@ def find_already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
         for rollout in analysis.rollouts
         if rollout.analysis.outcome.may_not_finish
     }
-    if applied.before.assumed_nodes:
+    if applied.before.invented_node_count:
         return  # without a real cluster, the existing pods are made up
     # Why each workload fails; empty for one that does not.
     reasons: dict[ObjectName, str] = {}
@@ -48,11 +48,11 @@ def find_already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
             yield from _check_predecessors(applied, target)
         elif typo := _permanent_selector_typo(applied, target, target.before):
             yield RiskOrigin(name, f"{name} has no pods", typo)
-        elif target.change == CHANGED:  # a rollout that does not stop replaces the failing pods
+        elif target.difference == CHANGED:  # a rollout that does not stop replaces the failing pods
             reasons[name] = _why_failing(applied, target) if name in stuck else ""
         elif _why_failing(applied, target):
             # The rollouts of other workloads may free room, so look again after those.
-            reasons[name] = _why_failing(applied.rolled_out, target)
+            reasons[name] = _why_failing(applied.with_rollouts, target)
         else:
             reasons[name] = ""
     _add_failing_resources(applied, reasons)
@@ -67,8 +67,8 @@ def _add_failing_resources(applied: SimulatedApply, reasons: dict[ObjectName, st
     These are pods that the change leaves alone, such as those of the resource's Jobs.
     """
     for change in applied.plan.resource_changes:
-        if not reasons.get(change.shown) and _why_not_ready(applied, change.other_pods):
-            reasons[change.shown] = _why_not_ready(applied.rolled_out, change.other_pods)
+        if not reasons.get(change.shown_name) and _why_not_ready(applied, change.other_pods):
+            reasons[change.shown_name] = _why_not_ready(applied.with_rollouts, change.other_pods)
 
 
 def _permanent_selector_typo(applied: SimulatedApply, target: Target, old: Object) -> str:
@@ -98,7 +98,7 @@ def _check_predecessors(applied: SimulatedApply, target: Target) -> Iterator[Ris
         if image_repositories(workload) & image_repositories(target.item)
     )
     for old in filter(None, (*with_same_name, *with_same_image)):
-        unready = applied.control_plane.initial_state(before).unready
+        unready = applied.control_plane.initial_state(before).unready_pods
         for live in unready.failing_pods_of(Owner.of(old)):
             if unready.fault_may_recur(live, target.template.spec):
                 headline = (
@@ -112,13 +112,15 @@ def _check_predecessors(applied: SimulatedApply, target: Target) -> Iterator[Ris
 
 def _why_failing(applied: SimulatedApply, target: Target) -> str:
     """Return why the workload lacks a Ready pod at the end of the simulation; "" if it does not."""
-    if refusals := applied.scenario.refused.get(target.shown_name):
+    if refusals := applied.scenario.refusals_by_workload.get(target.shown_name):
         return refusals[0].message
-    if possible_refusal := applied.scenario.doubts.get(target.shown_name):
+    if possible_refusal := applied.scenario.possible_refusals.get(target.shown_name):
         return possible_refusal.message
     keys = [live.key for live in applied.pods(target)]
     wanted = count_wanted_pods(applied, target)
-    return _why_not_ready(applied, keys, wanted) or applied.world.actors.doubt(target.owner)
+    return _why_not_ready(applied, keys, wanted) or applied.world.actors.why_pods_may_differ(
+        target.owner
+    )
 
 
 def _why_not_ready(applied: SimulatedApply, keys: Iterable[str], wanted: int = 0) -> str:
@@ -137,13 +139,13 @@ def _why_not_ready(applied: SimulatedApply, keys: Iterable[str], wanted: int = 0
         unready = [
             live
             for live in unready
-            if live.active and (live.pod.pending or not world.is_dead(live.node))
+            if live.active and (live.pod.pending or not world.is_node_dead(live.node))
         ]
     for live in sorted(unready, key=lambda live: live.terminating):
         # A pod that the simulation has made, or that has only just started, is not failing yet.
         if (
             live.key not in world.initial.store.pods
-            or live.key in world.initial.unready.just_started
+            or live.key in world.initial.unready_pods.just_started
         ):
             continue
         if live.terminating:

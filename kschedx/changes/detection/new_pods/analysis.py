@@ -45,7 +45,9 @@ class NewPodAnalysis(Record, dict=True):
         applied = self.new_pods.applied
         without_node = [pending.target for pending in self.new_pods.pending]
         over_quota = [
-            target for target in applied.new_or_scaled if applied.world.refusal_of(target.owner)
+            target
+            for target in applied.new_or_scaled_targets
+            if applied.world.refusal_of(target.owner)
         ]
         names = (
             target.shown_name
@@ -58,7 +60,7 @@ class NewPodAnalysis(Record, dict=True):
     def rollouts(self) -> Sequence[WrittenRollout]:
         """The simulated rollouts of the changed workloads, except those proved to be harmless."""
         # Only the findings of `check` show whether a stuck rollout could be rolled back.
-        undo = self.options.undo and self.options.reports_existing_problems
+        undo = self.options.simulates_rollback and self.options.reports_existing_problems
         return list(simulate_unproved_rollouts(self.applied, undo=undo))
 
     @cached_property
@@ -75,7 +77,7 @@ class NewPodAnalysis(Record, dict=True):
         """Kueue's decisions about the workloads; None if nothing shows that Kueue is involved."""
         applied = self.applied
         # If its queues were not read, Kueue's webhook may suspend any workload with the label.
-        are_queues_unread = not applied.before.read(LOCAL_QUEUE.if_loaded)
+        are_queues_unread = not applied.before.was_read(LOCAL_QUEUE.if_loaded)
         workloads = (target.workload for target in applied.targets if target.workload)
         has_queued_workload = any(
             QUEUE_LABEL in workload.metadata.labels and (are_queues_unread or workload.suspended)

@@ -38,8 +38,11 @@ class DiagnosedPod(Record, dict=True):
     @classmethod
     def of(cls, pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Self:
         """Replay the scheduler for the pod, without an autoscaler, and diagnose the result."""
-        # `planned` says that the pod comes from a manifest, and does not exist yet.
-        evidence = replace(evidence_without_autoscaler(scheduler, pod.pod, cluster), planned=True)
+        # `is_from_unapplied_manifest` says that the pod comes from a manifest, and does not exist yet.
+        evidence = replace(
+            evidence_without_autoscaler(scheduler, pod.pod, cluster),
+            is_from_unapplied_manifest=True,
+        )
         return cls(evidence, diagnose(evidence), scheduler)
 
     @property
@@ -52,7 +55,7 @@ class DiagnosedPod(Record, dict=True):
         return self.diagnosis.reason(self.evidence) or self.attempt.error
 
     @property
-    def suspects(self) -> tuple[SuspectField, ...]:
+    def suspect_fields(self) -> tuple[SuspectField, ...]:
         """The fields of the manifest that may be at fault."""
         return fields_for_diagnosis(self.diagnosis, self.evidence)
 
@@ -60,10 +63,10 @@ class DiagnosedPod(Record, dict=True):
     def unknown_reason(self) -> str:
         """The reason why the scheduler's verdict is unknown. Empty if it is known."""
         attempt = self.attempt
-        if attempt.held is not None or attempt.error:
+        if attempt.pre_enqueue_rejection is not None or attempt.error:
             return ""  # the pod is certain to stay Pending, for example behind a scheduling gate
         # With winners, this replay finds a node although the simulation has found none.
-        if attempt.winners or attempt.outcome is FilterResult.NOT_CHECKED:
+        if attempt.best_nodes or attempt.outcome is FilterResult.NOT_CHECKED:
             return self.reason or "not decided"
         return ""
 
@@ -71,8 +74,8 @@ class DiagnosedPod(Record, dict=True):
     def blocked_by_volumes(self) -> bool:
         """Whether a volume plugin rejects the pod outright, or on every node."""
         attempt = self.attempt
-        if attempt.prefilter is not None:
-            return attempt.prefilter.plugin in VOLUME_PLUGINS
+        if attempt.prefilter_rejection is not None:
+            return attempt.prefilter_rejection.plugin in VOLUME_PLUGINS
         # Each trace has the verdicts of the plugins that reject the pod on one node.
         return bool(attempt.traces) and all(
             any(verdict.plugin in VOLUME_PLUGINS for verdict in trace.verdicts)

@@ -53,14 +53,14 @@ def _blame_later_claim(issue: Issue, hook: Hook, plan: ApplyPlan) -> Issue:
         origin_of(issue),
         label=f"its claim {claim_name} is only created after the hook",
         facts=HookBeforeClaim(hook.event),
-        suspects=tuple(suspects.claim_name_fields(claim_name)),
+        suspect_fields=tuple(suspects.claim_name_fields(claim_name)),
         cause=(),
         grounds=Grounds.only(claim_name),
     )
     # The risk is certain only if no earlier deploy has created the claim. That is known for a first
     # install, with the earlier manifests (--base), and in a real cluster (no assumed nodes).
-    is_install = "pre-install" in plan.manifests.hook_rules.events(hook.item)
-    if is_install or plan.base is not None or not plan.before.assumed_nodes:
+    is_install = "pre-install" in plan.manifests.hook_rules.trigger_events(hook.item)
+    if is_install or plan.base is not None or not plan.before.invented_node_count:
         return issue.with_origin(origin)
     doubt = Row(Label.UNSURE, "whether an earlier deploy has created the claim: use --base")
     return _as_conditional(issue, replace(origin, rows=(*origin.rows, doubt)), "the claim is new")
@@ -72,8 +72,10 @@ def _claims_created_later(hook: Hook, plan: ApplyPlan) -> list[PersistentVolumeC
     claims: list[PersistentVolumeClaim] = []
     for template in templates_of(hook.item):
         for name in named_claims(template.spec):
-            claim = manifests.objects.get(PersistentVolumeClaim, f"{hook.item.namespace}/{name}")
-            if not claim or manifests.hook_rules.events(claim):  # a claim can be a hook too
+            claim = manifests.applied_objects.get(
+                PersistentVolumeClaim, f"{hook.item.namespace}/{name}"
+            )
+            if not claim or manifests.hook_rules.trigger_events(claim):  # a claim can be a hook too
                 continue
             if plan.before.get(PersistentVolumeClaim, key_of(claim)) is None:
                 claims.append(claim)
@@ -94,10 +96,10 @@ def _issues_after_manifests(analysis: NewPodAnalysis, hooks: Sequence[Hook]) -> 
     starts them at once. So a lack of room that only the rollouts cause is not certain with Helm.
     """
     applied = analysis.applied
-    issues_after_rollouts = _simulate_group(analysis, applied.rolled_out.after, hooks)
+    issues_after_rollouts = _simulate_group(analysis, applied.with_rollouts.after, hooks)
     # The issues if the hooks start at once. They are simulated apart only if that can matter.
     issues_before_rollouts = issues_after_rollouts
-    has_rollouts = applied.rolled_out is not applied  # without any, it is the same object
+    has_rollouts = applied.with_rollouts is not applied  # without any, it is the same object
     is_helm_hook = hooks[0].runs_alone  # only Helm runs its hooks one by one
     if issues_after_rollouts and has_rollouts and is_helm_hook:
         issues_before_rollouts = _simulate_group(analysis, applied.after, hooks)

@@ -79,7 +79,7 @@ class KueueJob(Record):
         the job is not suspended, if its flavors are known, or if nodes cannot be checked.
         """
         evidence = self.evidence
-        nodes = self.evidence.nodes
+        nodes = self.evidence.node_check
         if nodes is None or not self.suspended or evidence.assignment:
             return None
         pods = nodes.pods_of(evidence.workload, evidence.verdict.pod_sets, evidence.snapshot)
@@ -99,7 +99,7 @@ class KueueJob(Record):
             SuspectField((*parent, "metadata", "labels", QUEUE_LABEL))
             for parent in _QUEUE_LABEL_PARENTS
         )
-        return RiskOrigin(self.name, headline, label, suspects=tuple(fields), about="queue")
+        return RiskOrigin(self.name, headline, label, suspect_fields=tuple(fields), about="queue")
 
 
 class KueueJobs(Record, dict=True):
@@ -115,7 +115,7 @@ class KueueJobs(Record, dict=True):
         answer replaces that of the ordinary simulation.
         """
         new = (job for job in self.jobs if job.is_new)
-        return {job.name for job in new if job.diagnosis.is_permanent or job.evidence.fit}
+        return {job.name for job in new if job.diagnosis.is_permanent or job.evidence.node_fit}
 
     def never_admitted(self) -> Iterator[RiskOrigin]:
         """Yield each workload that waits until somebody changes it or its queue."""
@@ -124,7 +124,7 @@ class KueueJobs(Record, dict=True):
                 continue
             evidence = job.evidence
             diagnosis = job.diagnosis
-            admits_each_pod = evidence.queued.integration.admits_each_pod
+            admits_each_pod = evidence.queued_job.integration.admits_each_pod
             what = f"all pods of {job.name}" if admits_each_pod else job.name
             origin = job.origin_at_queue_label(
                 f"Kueue would not admit {what}", diagnosis.reason(evidence)
@@ -137,19 +137,21 @@ class KueueJobs(Record, dict=True):
         for job in self.jobs:
             if not job.is_new or job.diagnosis.is_permanent:
                 continue
-            fit = job.evidence.fit or job.fit_in_any_flavor()
+            fit = job.evidence.node_fit or job.fit_in_any_flavor()
             # A rescue is a preemption, or a node that an autoscaler adds.
-            if fit is None or fit.unplaced is None or fit.rescue_clause:
+            if fit is None or fit.unplaced_evidence is None or fit.rescue_clause:
                 continue
-            missing = fit.wanted - fit.placed
+            missing = fit.pod_count - fit.placed_count
             flavors = in_flavors(job.evidence)
             quota_rows = [Row(Label.QUOTA, f"Kueue can admit it{flavors}")] if flavors else []
             yield RiskOrigin(
                 job.name,
-                format_pods_would_not(missing, fit.wanted, job.name, "get a node"),
+                format_pods_would_not(missing, fit.pod_count, job.name, "get a node"),
                 fit.reason,
-                (*pending_summary(fit.unplaced, str(job.name)).rows, *quota_rows),
-                suspects=fields_for_diagnosis(diagnose(fit.unplaced), fit.unplaced),
+                (*pending_summary(fit.unplaced_evidence, str(job.name)).rows, *quota_rows),
+                suspect_fields=fields_for_diagnosis(
+                    diagnose(fit.unplaced_evidence), fit.unplaced_evidence
+                ),
                 amount=missing,
             )
 
@@ -160,8 +162,8 @@ class KueueJobs(Record, dict=True):
                 continue
             evidence = job.evidence
             headline = f"the admission of {job.name} is not checked"
-            # A `decisive` gap makes the verdict on quota uncertain. Any other only deserves a note.
-            gaps = [part for part in evidence.verdict.not_checked if part.decisive]
+            # A `makes_verdict_uncertain` gap makes the verdict on quota uncertain. Any other only deserves a note.
+            gaps = [part for part in evidence.verdict.not_checked if part.makes_verdict_uncertain]
             # Other Workloads that were not read affect only when this job gets its turn.
             if gaps and all(
                 part.gap in _TIMING_GAPS or part.subject == "Workload" for part in gaps
@@ -169,7 +171,7 @@ class KueueJobs(Record, dict=True):
                 continue
             if isinstance(job.diagnosis, AdmissionNotChecked):
                 yield job.origin_at_queue_label(headline, job.diagnosis.cause)
-            elif job.is_new and job.suspended and evidence.fit is None:
+            elif job.is_new and job.suspended and evidence.node_fit is None:
                 headline = f"{job.name} is only partly checked"
                 yield job.origin_at_queue_label(headline, "its pods were not placed on nodes")
 
@@ -214,7 +216,7 @@ def replay_kueue_jobs(applied: SimulatedApply) -> KueueJobs:
                 QueuedJob(owner, workload, item), kueue, nodes, ignores_other_jobs=True
             )
             diagnosis = diagnose_admission(evidence)
-        is_new = submission.target is None or submission.target.change == NEW
+        is_new = submission.target is None or submission.target.difference == NEW
         jobs.append(KueueJob(submission.name, evidence, diagnosis, is_new, suspended))
     return KueueJobs(jobs)
 
@@ -222,19 +224,19 @@ def replay_kueue_jobs(applied: SimulatedApply) -> KueueJobs:
 def _node_check(applied: SimulatedApply, submitted: Sequence[_SubmittedJob]) -> NodeCheck:
     """Return the test of whether admitted pods fit the nodes, in the cluster after the apply."""
     # The simulation has created the pods of these new jobs already. They must not count twice.
-    new_targets = (job.target for job in submitted if job.target and job.target.change == NEW)
+    new_targets = (job.target for job in submitted if job.target and job.target.difference == NEW)
     simulated_keys = [live.key for target in new_targets for live in applied.pods(target)]
     plane = applied.control_plane
     cluster = applied.world.cluster.without_pods(simulated_keys)
     autoscaling = plane.autoscaling
-    scale_up = (lambda view: autoscaling.model_for(view).answer) if autoscaling else None
+    scale_up = (lambda view: autoscaling.model_for(view).predict_scale_up) if autoscaling else None
     return NodeCheck(cluster, plane.scheduler_for, plane.server, scale_up)
 
 
 def _with_written_kueue_objects(applied: SimulatedApply) -> Snapshot:
     """Return the cluster with the ClusterQueues and AdmissionChecks of the manifests."""
     snapshot = applied.with_non_workloads
-    manifests = applied.plan.manifests.objects
+    manifests = applied.plan.manifests.applied_objects
     # A manifest has no status. Assume that the controller of a new check marks it as active.
     active = api.KueueStatus((api.KueueCondition("Active", "True"),))
     new_checks = (
@@ -269,7 +271,7 @@ def _submitted_workloads(applied: SimulatedApply, snapshot: Snapshot) -> Iterato
         if is_job and workload and target.before:
             if not workload.suspended:
                 continue  # it has been admitted, and does not run again
-            workload = manifests.objects.get(type(workload), key_of(workload)) or workload
+            workload = manifests.applied_objects.get(type(workload), key_of(workload)) or workload
             metadata = workload.metadata
         labels = metadata.labels if is_job else target.template.metadata.labels | metadata.labels
 
@@ -301,7 +303,7 @@ def _submitted_resources(applied: SimulatedApply) -> Iterator[_SubmittedJob]:
     """Yield the custom resources of the manifests that name a queue, such as a RayJob."""
     manifests = applied.plan.manifests
     for change in applied.plan.resource_changes:
-        item = change.written[0]
+        item = change.written_resources[0]
         if QUEUE_LABEL not in item.metadata.labels:
             continue
         # "{{" begins a placeholder that is not filled in yet.
@@ -312,12 +314,12 @@ def _submitted_resources(applied: SimulatedApply) -> Iterator[_SubmittedJob]:
         resumed = replace(item, spec={**item.spec, "suspend": None})
         parts = pod_sets_of([resumed], whole_of(item)) if is_readable and has_own_pods else ()
         pod_sets = [
-            PodSet(part.place.name, part.replicas, template=part.template) for part in parts
+            PodSet(part.resource_part.name, part.replicas, template=part.template) for part in parts
         ]
-        yield _SubmittedJob(change.shown, item.metadata, pod_sets or _NO_PODS)
+        yield _SubmittedJob(change.shown_name, item.metadata, pod_sets or _NO_PODS)
 
     # These are of kinds that kschedx does not know, so only their queue can be checked.
-    for custom in manifests.custom:
+    for custom in manifests.custom_resources:
         if QUEUE_LABEL not in custom.labels:
             continue
         try:

@@ -48,19 +48,21 @@ def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
 def _invalid_pods(applied: SimulatedApply) -> Iterator[RiskOrigin]:
     """Report pods that the API server rejects no matter which other pods exist."""
     for target in applied.targets:
-        for refusal in applied.scenario.refused.get(target.shown_name, ()):
+        for refusal in applied.scenario.refusals_by_workload.get(target.shown_name, ()):
             pods = "" if target.is_bare_pod else "the pods of "
             # An old refusal gets another `about`. Otherwise the same finding for the earlier
             # manifests (--base) would hide the refusal of a changed workload.
-            is_old = target.change == SAME
+            is_old = target.difference == SAME
             refuses = "still refuses" if is_old else "would refuse"
             yield RiskOrigin(
                 target.shown_name,
                 f"the API server {refuses} {pods}{target.shown_name}",
                 refusal_reason(refusal),
                 (*refusal_rows(refusal), *class_rows(refusal, applied.after)),
-                suspects=suspects.fields_for_refusal(refusal),
-                about=f"still {refusal.about}" if is_old else refusal.about,
+                suspect_fields=suspects.fields_for_refusal(refusal),
+                about=f"still {refusal.object_or_resource}"
+                if is_old
+                else refusal.object_or_resource,
                 cause=(refusal.message,),
                 refusal=refusal,
                 grounds=grounds.of_refusal(refusal),
@@ -70,7 +72,7 @@ def _invalid_pods(applied: SimulatedApply) -> Iterator[RiskOrigin]:
 def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
     """Report new pods that the API server refused during the simulation, as a full quota does."""
     world = applied.world
-    for target in applied.new_or_scaled:
+    for target in applied.new_or_scaled_targets:
         # A bare pod has no controller that would record the refusal, so look it up again.
         if isinstance(target.item, Pod) and not applied.pods(target):
             pod = world.cluster.view(world.admission.admit_pod(target.item))
@@ -80,7 +82,7 @@ def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
                 f"the API server would refuse {target.shown_name}",
                 refusal_reason(refusal) if refusal else "",
                 tuple(refusal_rows(refusal)) if refusal else (),
-                suspects=suspects.fields_for_quota(target.item.spec, refusal.resource)
+                suspect_fields=suspects.fields_for_quota(target.item.spec, refusal.resource)
                 if refusal
                 else (),
                 about="quota",
@@ -96,7 +98,9 @@ def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
             # If some pods are created, there may just be too many replicas.
             replica_fields = suspects.replica_fields(wanted) if missing < wanted else ()
             fields = suspects.fields_for_refusal(why)
-            if isinstance(why, QuotaRefusal) and why.need:  # 0 if a required request is missing
+            if (
+                isinstance(why, QuotaRefusal) and why.requested_amount
+            ):  # 0 if a required request is missing
                 fields = (
                     *replica_fields,
                     *suspects.fields_for_quota(target.template.spec, why.resource),
@@ -106,7 +110,7 @@ def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
                 format_pods_would_not(missing, wanted, target.shown_name, "be created", noun),
                 refusal_reason(why),
                 tuple(refusal_rows(why, missing)),
-                suspects=fields,
+                suspect_fields=fields,
                 about="quota",
                 amount=missing,
                 effect=effect,
@@ -126,7 +130,7 @@ def _existing_hooks(plan: ApplyPlan) -> Iterator[RiskOrigin]:
         plan.release_owners.server_side or plan.manifests.hook_rules.deploy_tool is ARGO_CD
     )
     for hook in plan.manifests.hooks:
-        earlier_job = plan.earlier_run(hook)
+        earlier_job = plan.leftover_hook_job(hook)
         if earlier_job is None:
             continue
         write = plan.sync.write_of(hook.item)

@@ -59,7 +59,7 @@ class PendingPods(Record):
 
         Empty if it does try, or if a misspelt schedulerName makes it certain that none ever will.
         """
-        held = self.first_pod.attempt.held
+        held = self.first_pod.attempt.pre_enqueue_rejection
         situation = self.first_pod.evidence.situation
         if held is None or situation is Situation.REJECTED_BEFORE_NODES:
             return ""
@@ -82,7 +82,7 @@ class PodsWithoutNode(RiskFacts):
 
     applied: SimulatedApply
     pending: PendingPods
-    not_created: int
+    uncreated_pod_count: int
     """The number of the workload's pods that do not exist yet, and will need a node too."""
     with_same_diagnosis: Sequence[Target] = ()
     """The other written workloads whose pods the scheduler rejects with the same diagnosis."""
@@ -93,8 +93,8 @@ class PartlySimulated(Record):
 
     target: Target
     simulated: int
-    wanted: int
-    capacity: int
+    wanted_pod_count: int
+    pod_capacity: int
     """The number of the workload's pods that the nodes could hold if they were empty."""
 
 
@@ -107,7 +107,7 @@ class BlockedVolume(Record):
     """The number of the workload's pods that wait for a volume on another node."""
     wanted: int
 
-    def origin(self) -> RiskOrigin:
+    def risk_origin(self) -> RiskOrigin:
         """Return the report that the workload's pods would not start."""
         name = self.target.shown_name
         claim = self.volume.claim
@@ -116,7 +116,7 @@ class BlockedVolume(Record):
             format_pods_would_not(self.blocked, self.wanted, name, "start"),
             "its volume is attached to another node",
             tuple(self._rows()),
-            suspects=tuple(suspects.claim_name_fields(claim)),
+            suspect_fields=tuple(suspects.claim_name_fields(claim)),
             about=f"volume of {claim}",
             amount=self.blocked,
             grounds=Grounds.only(claim),
@@ -147,7 +147,7 @@ class NewPods(Record, dict=True):
         """The pods that have no node, with one entry for each workload that has such pods."""
         return [
             self._diagnose(target, pods)
-            for target in self.applied.new_or_scaled
+            for target in self.applied.new_or_scaled_targets
             if (pods := self._pods_without_node(target))
         ]
 
@@ -156,7 +156,7 @@ class NewPods(Record, dict=True):
         """The workloads that were too large to simulate fully and have no Pending pod."""
         applied = self.applied
         world = self.applied.world
-        for target in applied.new_or_scaled:
+        for target in applied.new_or_scaled_targets:
             pods = applied.pods(target) if world.count_unsimulated_pods(target.owner) else []
             if pods and not self._pods_without_node(target):
                 capacity = room_on_empty_nodes(world, pods[0].view)
@@ -172,7 +172,7 @@ class NewPods(Record, dict=True):
         """
         applied = self.applied
         world = self.applied.world
-        for target in applied.new_or_scaled:
+        for target in applied.new_or_scaled_targets:
             volumes: list[AttachedElsewhere] = []  # one for each blocked pod
             for live in applied.pods(target):
                 if not live.node:
@@ -188,7 +188,7 @@ class NewPods(Record, dict=True):
     def doubted_starts(self) -> Iterator[tuple[Target, str]]:
         """The workloads with a new pod that has a node and may never start, with the reason."""
         world = self.applied.world
-        for target in self.applied.new_or_scaled:
+        for target in self.applied.new_or_scaled_targets:
             if self._pods_without_node(target):
                 continue
             reasons = (world.doubts.get(live.uid) for live in self._created_pods(target))
@@ -199,7 +199,7 @@ class NewPods(Record, dict=True):
     def never_started(self) -> Iterator[tuple[Target, Sequence[StartObstacle]]]:
         """The workloads with new pods that have a node and never start, with one obstacle a pod."""
         obstacle_by_uid = self.applied.world.cannot_start
-        for target in self.applied.new_or_scaled:
+        for target in self.applied.new_or_scaled_targets:
             is_daemon_set = target.workload is not None and target.workload.one_per_node
             obstacles: list[StartObstacle] = []
             for live in self._created_pods(target):
@@ -207,7 +207,7 @@ class NewPods(Record, dict=True):
                 if not obstacle:
                     continue
                 # A DaemonSet's pod on a broken node waits for that node, whatever its manifest is.
-                if not (is_daemon_set and obstacle.need in (NeedKind.NODE, NeedKind.NETWORK)):
+                if not (is_daemon_set and obstacle.need_kind in (NeedKind.NODE, NeedKind.NETWORK)):
                     obstacles.append(obstacle)
             if obstacles:
                 yield target, obstacles
@@ -255,10 +255,10 @@ class NewPods(Record, dict=True):
         )
 
         # Of these fields, the first that the manifest has is reported.
-        fields = first_pod.suspects
+        fields = first_pod.suspect_fields
         replica_fields = suspects.replica_fields(wanted)
         if missing < wanted:  # some pods get a node, so there may just be too many
-            if target.change == SCALED:
+            if target.difference == SCALED:
                 fields = (*replica_fields, *fields)
             else:
                 fields = (*fields, *replica_fields)
@@ -270,14 +270,14 @@ class NewPods(Record, dict=True):
             facts=PodsWithoutNode(
                 self.applied, pending, not_created, self._others_with_same_diagnosis(pending)
             ),
-            suspects=fields,
+            suspect_fields=fields,
             amount=missing,
             effect=effect,
             # Workloads with equal values in these two fields are reported together.
             cause=(investigation.shared_reason, *(row.text for row in detail_rows)),
-            shared_cause=(investigation.shared_cause, blockers),
+            shared_cause_key=(investigation.shared_cause_key, blockers),
             grounds=grounds.of_pending_pod(
-                investigation.shared_cause, investigation.evidence, first_pod.suspects
+                investigation.shared_cause_key, investigation.evidence, first_pod.suspect_fields
             ),
         )
 
@@ -306,10 +306,10 @@ class NewPods(Record, dict=True):
 
     def _others_take_room(self, shortage: Shortage, target: Target) -> bool:
         """Return whether new pods of other workloads help to fill the nodes that `target` needs."""
-        if shortage.too_small:
+        if shortage.are_nodes_too_small:
             return False  # the pod would not fit without them either
         applied = self.applied
-        others = (other for other in applied.new_or_scaled if other.owner != target.owner)
+        others = (other for other in applied.new_or_scaled_targets if other.owner != target.owner)
         pods = (live for other in others for live in applied.pods(other))
         return any(
             live.node in shortage.nodes and applied.before.get(Pod, live.key) is None
@@ -330,7 +330,7 @@ class NewPods(Record, dict=True):
         workload = target.workload
         # If the cluster lacked a new workload of a custom kind, such as an Argo Rollout, the
         # diagnosis would take the pod's owner for an operator's resource.
-        if workload is not None and (kind := BY_NAME.get(workload.kind_name)) and kind.custom:
+        if workload is not None and (kind := BY_NAME.get(workload.kind_name)) and kind.is_custom:
             is_new = self.applied.before.get(type(workload), key_of(workload)) is None
             if is_new:
                 cluster = cluster.with_objects([workload])
@@ -357,12 +357,14 @@ def pod_total_and_noun(
     that have a pod with a problem are counted, as in "2 of 5 mon pods" for a Ceph cluster.
     """
     for change in applied.plan.resource_changes:
-        if change.shown != target.shown_name:
+        if change.shown_name != target.shown_name:
             continue
-        if change.sizes:
+        if change.pod_counts_by_role:
             return change.count_peer_pods({live.pod.name for live in healthy})
-        if change.unsimulated:
-            return count_wanted_pods(applied, target) + sum(change.unsimulated.values()), "pod"
+        if change.unsimulated_pod_counts:
+            return count_wanted_pods(applied, target) + sum(
+                change.unsimulated_pod_counts.values()
+            ), "pod"
     return count_wanted_pods(applied, target), "pod"
 
 
@@ -373,7 +375,7 @@ def _count_unsimulated(applied: SimulatedApply, pending: PendingPods) -> int:
     changes = (
         resource
         for resource in applied.plan.resource_changes
-        if resource.shown == target.shown_name
+        if resource.shown_name == target.shown_name
     )
     of_operator = sum(change.count_unsimulated_peers(names) for change in changes)
     return of_operator + applied.world.count_unsimulated_pods(target.owner)

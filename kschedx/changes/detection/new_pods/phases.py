@@ -49,7 +49,7 @@ def assess_new_pods(analysis: NewPodAnalysis) -> ChangeResult:
         obstacles=(*refused_only_pods, *unplaced_pods(analysis), *unstartable_pods(analysis)),
         preemptions=tuple(preempting_pods(analysis)),
         manifest_doubts=tuple(doubts_about_pods(analysis)),
-        placement=applied.for_new_pods.result,
+        separate_placement_result=applied.for_new_pods.result,
     )
 
 

@@ -37,7 +37,7 @@ def preempting_pods(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
     yield from _preemptions_by_new_pods(analysis.new_pods)
     for job in analysis.volcano_jobs:
         # A job whose state is a finding does not start, and is reported for that.
-        if job.group is not None and not job.group.state.finding and job.group.evicted:
+        if job.group is not None and not job.group.state.is_problem and job.group.evicted:
             headline = f"{job.name} would evict {join_few_names(job.group.evicted)}"
             rows = tuple(map(_victim_row, job.group.evicted))
             yield RiskOrigin(job.name, headline, rows=rows, amount=len(rows))
@@ -46,7 +46,7 @@ def preempting_pods(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
 def _preemptions_by_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
     """Yield each new or scaled-up workload whose pods have preempted others in the simulation."""
     applied = new_pods.applied
-    new_or_scaled = {target.shown_name for target in applied.new_or_scaled}
+    new_or_scaled = {target.shown_name for target in applied.new_or_scaled_targets}
     events_by_workload: dict[ObjectName, list[SimulationEvent]] = {}
     for event in applied.world.events:
         target = applied.targets_by_pod.get(event.pod.key) if event.code == "preempts" else None
@@ -78,7 +78,7 @@ def _preemptions_by_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
             (*_budget_rows(applied, events, name.namespace), *victim_rows),
             "That lasts until its pods have finished." if harmed and is_job else "",
             facts=HarmByApply(applied, risks, [target.owner]),
-            suspects=suspects.PRIORITY_CLASS,
+            suspect_fields=suspects.PRIORITY_CLASS,
             amount=len(node_by_victim),
             effects=effects,
         )
@@ -95,10 +95,10 @@ def preempting_rollouts(analysis: NewPodAnalysis) -> Iterator[Risk]:
     for rollout in to_blame:
         name = rollout.target.shown_name
         result = rollout.result
-        # A `finding` is a certain or a possible deadlock.
-        if rollout.analysis.outcome.finding:
+        # A `is_problem` is a certain or a possible deadlock.
+        if rollout.analysis.outcome.is_problem:
             continue  # it is reported as stuck, together with its victims
-        end_state = rollout.analysis.run.end_state
+        end_state = rollout.analysis.run_report.end_state
         effects = rollout_effects(result)
         naming = _naming(analysis.applied)
         origin = RiskOrigin(
@@ -107,9 +107,9 @@ def preempting_rollouts(analysis: NewPodAnalysis) -> Iterator[Risk]:
             "its new pods find no free room, and have a higher priority",
             rollout_rows(result),
             facts=rollout.facts(),
-            suspects=suspects.PRIORITY_CLASS,
+            suspect_fields=suspects.PRIORITY_CLASS,
             amount=len(end_state.victims),
-            has_assumptions=True,
+            states_assumptions=True,
             effects=effects,
             is_minor=not harmed_effects(effects),
         )
@@ -138,7 +138,7 @@ def _headline(subject: str, outcome: Outcome, effects: Sequence[Effect], naming:
 
 
 def _victim_row(victim: str) -> Row:
-    return Row(Label.PREEMPTION, f"evicts {victim}", is_detail=True, is_computed=True)
+    return Row(Label.PREEMPTION, f"evicts {victim}", is_detail=True, is_from_simulation=True)
 
 
 def _budget_rows(
@@ -153,5 +153,5 @@ def _budget_rows(
     if budgets := sorted({key for event in events for key in event.facts.get("budgets", ())}):
         names = [relative_name(key, namespace) for key in budgets]
         yield Row(Label.HARM, f"breaks {noun_and_names('PodDisruptionBudget', names)}")
-    if not applied.with_non_workloads.read(PodDisruptionBudget):
+    if not applied.with_non_workloads.was_read(PodDisruptionBudget):
         yield Row(Label.UNSURE, "disruption budgets were not read")

@@ -3,7 +3,7 @@
 `SimulatedApply` creates only the new pods and leaves these rollouts out, because a repository may
 change hundreds of workloads. Here each rollout that is not proved harmless is assessed as a change
 of its own. Its risks then get an "origin", which points at the workload's manifest. An outcome that
-is a `finding` is a certain or a possible deadlock.
+is a `is_problem` is a certain or a possible deadlock.
 """
 
 from collections.abc import Iterable, Iterator
@@ -60,7 +60,7 @@ class WrittenRollout(Record):
 
     @property
     def analysis(self) -> RolloutAnalysis:
-        return self.result.rollout
+        return self.result.worst_rollout
 
     def facts(self, risk: Risk | None = None) -> AssessedRollout | None:
         """Return what a search for fixes starts from; None if the rollout `is_reordered`."""
@@ -84,24 +84,24 @@ class WrittenRollout(Record):
             rollout_rows(result),
             outlook_of(result),
             about=about,
-            has_assumptions=True,
+            states_assumptions=True,
         )
 
     def issues(self) -> Iterator[Issue]:
         """Yield the rollout's risks and doubts. The module `preemption` reports its victims."""
         name = self.target.shown_name
-        if self.analysis.outcome.finding:
+        if self.analysis.outcome.is_problem:
             yield from self._deadlock_risks()
-        elif self.analysis.waits_outside:  # for example for the analysis of a canary
+        elif self.analysis.has_unsimulated_wait:  # for example for the analysis of a canary
             origin = self.origin(f"the rollout of {name} would be held", "wait")
             outlook = f"{origin.outlook} Whether that happens is not checked."
             yield Doubt.of(replace(origin, outlook=outlook, facts=self.facts()))
         elif self.analysis.outcome is RolloutOutcome.NOT_CHECKED:
             origin = self.origin(f"the rollout of {name} is not checked", ABOUT_ROLLOUT)
-            why = Row(Label.WHY, self.analysis.reported_run.reason, is_detail=True)
+            why = Row(Label.WHY, self.analysis.shown_run_report.reason, is_detail=True)
             cause = self.analysis.doubt
             yield Doubt.of(replace(origin, rows=(*origin.rows, why)), details=cause and cause.key)
-        if not (self.analysis.outcome.finding or self.has_victims):
+        if not (self.analysis.outcome.is_problem or self.has_victims):
             yield from self._other_issues()
 
     def _deadlock_risks(self) -> Iterator[Risk]:
@@ -116,8 +116,8 @@ class WrittenRollout(Record):
             self.origin(deadlock_clause(target.shown_name, result)),
             rows=tuple(rows),
             facts=self.facts(),
-            suspects=suspected_fields(self.analysis, target.item),
-            blames_other_object=bool(self.analysis.run.refusals),
+            suspect_fields=suspected_fields(self.analysis, target.item),
+            blames_other_object=bool(self.analysis.run_report.refusals),
             effects=rollout_effects(result),
         )
         topic = (
@@ -125,26 +125,30 @@ class WrittenRollout(Record):
             if self.analysis.outcome is RolloutOutcome.DEADLOCK
             else RiskTopic.MAY_STOP
         )
-        run = self.analysis.worst
+        run = self.analysis.worst_run
         if run.capacity_if_too_small is not None:  # even empty nodes would hold only that many pods
-            excess = run.wanted - run.capacity_if_too_small
-            origin = replace(origin, suspects=suspects.replica_fields(run.wanted), amount=excess)
+            excess = run.desired_count - run.capacity_if_too_small
+            origin = replace(
+                origin, suspect_fields=suspects.replica_fields(run.desired_count), amount=excess
+            )
         obstacle = run.world.cannot_start.get(run.stuck_pod.uid) if run.stuck_pod else None
         # The origin speaks of a plain rollout of the manifest's object, in the cluster as it is.
         describes_deadlock = (
             self.analysis.action is Action.ROLLOUT
             and self.analysis.name == target.shown_name
-            and self.analysis.new_pod is None
+            and self.analysis.blocking_new_pod is None
         )
         # If the pod's own spec or a missing object keeps it from starting, report that instead.
-        if obstacle and obstacle.need in (None, NeedKind.OBJECT):
+        if obstacle and obstacle.need_kind in (None, NeedKind.OBJECT):
             failed_start = describe_start_obstacle(target.shown_name, obstacle)
             topic = start_topic(obstacle)
             origin = replace(failed_start, outlook=origin.outlook, effects=origin.effects)
             describes_deadlock = False
         for risk in result.assessment.risks:
-            is_deadlock = risk.code is RiskCode.STUCK and risk.part == run.owner
-            yield risk.caused_by(topic, origin, says_same=describes_deadlock and is_deadlock)
+            is_deadlock = risk.code is RiskCode.STUCK and risk.change_part == run.owner
+            yield risk.with_topic_and_origin(
+                topic, origin, says_same=describes_deadlock and is_deadlock
+            )
 
     def _other_issues(self) -> Iterator[Issue]:
         """Yield the issues of a rollout that neither gets stuck nor preempts, such as an outage."""
@@ -169,8 +173,8 @@ class WrittenRollout(Record):
 
 def deadlock_clause(name: ObjectName, result: ChangeResult) -> str:
     """Return how a rollout gets stuck, such as "the rollout of Deployment a/b may deadlock"."""
-    verb = certainty_verb(is_certain=result.rollout.outcome is RolloutOutcome.DEADLOCK)
-    return f"the rollout of {name} {verb} deadlock{result.rollout.run.deadlock_point}"
+    verb = certainty_verb(is_certain=result.worst_rollout.outcome is RolloutOutcome.DEADLOCK)
+    return f"the rollout of {name} {verb} deadlock{result.worst_rollout.run_report.deadlock_suffix}"
 
 
 def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterator[WrittenRollout]:
@@ -178,7 +182,7 @@ def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterat
 
     With `undo`, also simulate the rollback of a stuck rollout.
     """
-    changed = list(applied.changed)
+    changed = list(applied.changed_targets)
     uncertain = [target for target in changed if target.shown_name not in applied.proved_rollouts]
     if uncertain and len(changed) <= MAX_ROLLOUTS_TOGETHER:
         uncertain = changed  # the proof ignores the resources that the other rollouts take
@@ -189,21 +193,27 @@ def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterat
     going_down = [
         target
         for target in proved
-        if target.rollable and not applied.capacity_proof.stays_up(target.rollable)
+        if target.rollable and not applied.capacity_proof.keeps_enough_ready(target.rollable)
     ]
     for target in (*uncertain, *going_down):
         assert target.rollable is not None
-        rollout = Rollout(applied.control_plane, applied.after, [target.rollable], also=together)
+        rollout = Rollout(
+            applied.control_plane, applied.after, [target.rollable], other_workloads=together
+        )
         # The pods of deleted workloads are still there when the new pod is placed. In
         # `applied.after` they are gone, which matters if the new pod needs one certain node.
         needs_manifest_order = bool(applied.plan.pruned) and _surges_with_disk(applied, target)
         if needs_manifest_order:
             rollout = _in_manifest_order(applied, rollout)
         result = assess_alone(
-            rollout, find_issues, target.dip, undo=undo, new_pods=applied.tests_arriving_pods
+            rollout,
+            find_issues,
+            target.replicas_during_dip,
+            undo=undo,
+            new_pods=applied.tests_arriving_pods,
         )
         reordered = None
-        if result.rollout.outcome.finding and not needs_manifest_order:
+        if result.worst_rollout.outcome.is_problem and not needs_manifest_order:
             reordered = _unstuck_in_manifest_order(applied, target, rollout)
         yield WrittenRollout(target, reordered or result, is_reordered=reordered is not None)
 
@@ -218,12 +228,14 @@ def refused_rollout_risks(applied: SimulatedApply, obstacles: Iterable[Obstacle]
         if topic is RiskTopic.POD_REFUSED:
             first_refusal.setdefault(origin.object, origin)
     for target in applied.targets:
-        if target.change == CHANGED and target.shown_name in first_refusal and target.rollable:
+        if target.difference == CHANGED and target.shown_name in first_refusal and target.rollable:
             rollout = Rollout(applied.control_plane, applied.after, [target.rollable])
             for risk in assess_alone(rollout, find_issues).assessment.risks:
                 # Only a risk about a loss of Ready pods has an effect.
                 if risk.effect and risk.workload == target.shown_name:
-                    yield risk.caused_by(RiskTopic.POD_REFUSED, first_refusal[target.shown_name])
+                    yield risk.with_topic_and_origin(
+                        RiskTopic.POD_REFUSED, first_refusal[target.shown_name]
+                    )
 
 
 def unusual_start_risks(applied: SimulatedApply) -> Iterator[Issue]:
@@ -238,12 +250,14 @@ def unusual_start_risks(applied: SimulatedApply) -> Iterator[Issue]:
         is_gated = bool(item.template.spec.scheduling_gates)
         if not (item.paused or is_gated or applied.may_miss_deadline(item)):
             continue
-        rollout = Rollout(applied.control_plane, applied.with_non_workloads, [item], also=(item,))
+        rollout = Rollout(
+            applied.control_plane, applied.with_non_workloads, [item], other_workloads=(item,)
+        )
         for risk in assess_alone(rollout, find_issues).assessment.risks:
             # The analysis of new pods reports stuck pods, unless a scheduling gate holds them.
             if risk.code is RiskCode.STUCK and not is_gated:
                 continue
-            if risk.part:  # the risk comes from the analysis of the rollout itself
+            if risk.change_part:  # the risk comes from the analysis of the rollout itself
                 yield attribute_to_object(risk, target.shown_name)
 
 
@@ -262,14 +276,15 @@ def _written_targets(applied: SimulatedApply) -> list[Target]:
     return [
         target
         for target in applied.targets
-        if target.item is not target.before and target.shown_name not in applied.scenario.refused
+        if target.item is not target.before
+        and target.shown_name not in applied.scenario.refusals_by_workload
     ]
 
 
 def _in_manifest_order(applied: SimulatedApply, rollout: Rollout) -> Rollout:
     """Return the rollout as a part of an apply that writes all workloads in their order."""
     workloads = tuple(workloads_of(_written_targets(applied)))
-    return replace(rollout, snapshot=applied.with_non_workloads, also=workloads)
+    return replace(rollout, snapshot=applied.with_non_workloads, other_workloads=workloads)
 
 
 def _unstuck_in_manifest_order(
@@ -282,14 +297,17 @@ def _unstuck_in_manifest_order(
     """
     in_order = _written_targets(applied)
     later = in_order[in_order.index(target) :]
-    if all(other.change in (CHANGED, SAME) for other in later):
+    if all(other.difference in (CHANGED, SAME) for other in later):
         return None  # no workload is created or scaled up after this one, so the order is no help
     if any(other.is_bare_pod for other in in_order):
         return None  # a `Rollout` can apply only workloads, and would miss that pod
     result = assess_alone(_in_manifest_order(applied, rollout), find_issues)
-    fits = result.rollout.outcome is RolloutOutcome.COMPLETES or result.rollout.waits_outside
+    fits = (
+        result.worst_rollout.outcome is RolloutOutcome.COMPLETES
+        or result.worst_rollout.has_unsimulated_wait
+    )
     # `displaced` are the pods of other workloads that ran before, and are Pending in the end.
-    return result if fits and not result.rollout.run.displaced else None
+    return result if fits and not result.worst_rollout.run_report.displaced else None
 
 
 def _detail_rows(run: RolloutRun) -> Iterator[Row]:

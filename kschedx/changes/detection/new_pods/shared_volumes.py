@@ -53,8 +53,8 @@ _REPLICA_CONFLICT: Final = _Conflict(
 
 def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
     """Yield the workloads whose pods start only if they get the same node as another pod."""
-    claims = applied.plan.manifests.objects.all(PersistentVolumeClaim)
-    if not applied.before.assumed_nodes:  # a real cluster was read
+    claims = applied.plan.manifests.applied_objects.all(PersistentVolumeClaim)
+    if not applied.before.invented_node_count:  # a real cluster was read
         return
     for target in applied.targets:
         item = target.rollable
@@ -65,7 +65,7 @@ def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
             key = f"{name.namespace}/{claim_name}"
             if key not in claims or set(claims[key].spec.access_modes) != {"ReadWriteOnce"}:
                 continue
-            if _is_never_attached(claims[key], applied.plan.manifests.objects):
+            if _is_never_attached(claims[key], applied.plan.manifests.applied_objects):
                 continue
             conflict = _find_conflict(applied, target, item, claim_name)
             if conflict is None:
@@ -75,7 +75,7 @@ def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
             about = f"volume of {key}"
             if conflict is _LATER_SURGE_CONFLICT:
                 about = NEXT_ROLLOUT
-            elif target.change == CHANGED:
+            elif target.difference == CHANGED:
                 about = f"rollout with {about}"
             origin = RiskOrigin(
                 name,
@@ -83,7 +83,7 @@ def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
                 f"claim {claim_name} is ReadWriteOnce, so only one node can use it",
                 (conflict.row,),
                 facts=ClaimUsedTwice(conflict.sharers),
-                suspects=tuple(suspects.claim_name_fields(key)),
+                suspect_fields=tuple(suspects.claim_name_fields(key)),
                 about=about,
             )
             yield RiskTopic.MAY_STOP, origin

@@ -96,9 +96,11 @@ def _issues_of_stage(analysis: NewPodAnalysis, planned: PlannedStage) -> Iterato
 def _simulate_pods(analysis: NewPodAnalysis, change: ResourceChange) -> list[Issue]:
     """Create the pods of one stage after all rollouts, and return their issues."""
     applied = analysis.applied
-    phase = phase_of_stage(change, applied.plan, applied.rolled_out.after)
+    phase = phase_of_stage(change, applied.plan, applied.with_rollouts.after)
     # The issues blame fields of a pod. The user needs the matching fields of the custom resource.
     return [
-        with_origin_fields(issue, suspects=change.translate(origin_of(issue).suspects, ()))
+        with_origin_fields(
+            issue, suspect_fields=change.to_resource_fields(origin_of(issue).suspect_fields, ())
+        )
         for issue in issues_of_phase(phase, analysis)
     ]

@@ -2,7 +2,7 @@
 
 For example, a rollout stops an old pod to make room for its new one, but a Pending pod of another
 workload gets that room first. The rollout then deadlocks, and this module blames the manifest of
-the other workload. Such pods are the rollout's `thieves`. An outcome that is a `finding` is a
+the other workload. Such pods are the rollout's `thieves`. An outcome that is a `is_problem` is a
 certain or a possible deadlock.
 """
 
@@ -32,14 +32,14 @@ def taken_room_risks(analysis: NewPodAnalysis) -> Iterator[Risk]:
     stuck_rollouts = [
         (rollout.target.shown_name, rollout.result)
         for rollout in analysis.rollouts
-        if rollout.analysis.outcome.finding
+        if rollout.analysis.outcome.is_problem
     ]
     stuck_rollouts += _stopped_running_rollouts(applied)
     for rolling, result in stuck_rollouts:
         for origin in _workloads_taking_room(applied, rolling, result):
             # The risk is still the deadlock of the rollout. Only its origin is the other workload.
-            rollout_risks = result.risks_of(Owner(*rolling.parts))
-            yield rollout_risks[0].caused_by(RiskTopic.TAKES_ROOM, origin)
+            rollout_risks = result.risks_of(Owner(*rolling.as_tuple))
+            yield rollout_risks[0].with_topic_and_origin(RiskTopic.TAKES_ROOM, origin)
 
 
 def _workloads_taking_room(
@@ -50,11 +50,11 @@ def _workloads_taking_room(
     `rolling` is the workload that rolls out, and `result` is its simulated rollout.
     """
     by_workload: dict[ObjectName, list[Competitor]] = {}
-    for competitor in result.rollout.run.thieves:
+    for competitor in result.worst_rollout.run_report.thieves:
         target = applied.targets_by_pod.get(competitor.pod)
         if target is not None and target.shown_name != rolling:
             by_workload.setdefault(target.shown_name, []).append(competitor)
-    verb = "would" if result.rollout.outcome is RolloutOutcome.DEADLOCK else "may"
+    verb = "would" if result.worst_rollout.outcome is RolloutOutcome.DEADLOCK else "may"
     for name, competitors in by_workload.items():
         nodes = join_few_names(sorted({pod.node for pod in competitors}))
         pods = inflect(len(competitors), "its pod gets", f"{len(competitors)} of its pods each get")
@@ -63,7 +63,7 @@ def _workloads_taking_room(
             f"{name} {verb} take the room that the rollout of {rolling} frees",
             rows=(
                 Row(Label.NEEDS, f"{competitors[0].takes}, which {pods} on {nodes}"),
-                Row(Label.HARM, deadlock_clause(rolling, result), is_computed=True),
+                Row(Label.HARM, deadlock_clause(rolling, result), is_from_simulation=True),
             ),
             about=str(rolling),
             amount=len(competitors),
@@ -85,11 +85,11 @@ def _stopped_running_rollouts(
             continue
         rollout = Rollout(applied.control_plane, applied.after, [item])
         result = assess_alone(rollout, find_issues)
-        if not result.rollout.outcome.finding:
+        if not result.worst_rollout.outcome.is_problem:
             continue
-        competitors = result.rollout.run.thieves
+        competitors = result.worst_rollout.run_report.thieves
         if not any(competitor.pod in applied.targets_by_pod for competitor in competitors):
             continue
         without_manifests = replace(rollout, snapshot=applied.before)
-        if not assess_alone(without_manifests, find_issues).rollout.outcome.finding:
+        if not assess_alone(without_manifests, find_issues).worst_rollout.outcome.is_problem:
             yield ObjectName.of(item), result

@@ -64,10 +64,12 @@ def doubts_about_pods(analysis: NewPodAnalysis) -> Iterator[Doubt]:
         why = f"the cluster has no namespace {name.namespace}, and its deploy tool creates none"
         yield _as_doubt(not_checked_origin(name, why, "namespace"))
     for change in plan.resource_changes:  # the custom resources of operators
-        if change.why_unchecked and change.shown not in analysis.decided_by_kueue:
-            origin = not_checked_origin(change.shown, change.why_unchecked, ABOUT_CUSTOM_RESOURCE)
+        if change.why_unchecked and change.shown_name not in analysis.decided_by_kueue:
+            origin = not_checked_origin(
+                change.shown_name, change.why_unchecked, ABOUT_CUSTOM_RESOURCE
+            )
             yield _as_doubt(replace(origin, headline=change.unchecked_headline))
-    for name, why in plan.unknown_fields:
+    for name, why in plan.unknown_field_clauses:
         yield _as_doubt(_partly_checked(name, why, "unknown fields"))
     for name, why in workloads_under_new_policies(applied):
         yield _as_doubt(_partly_checked(name, why, "mutating policy"))
@@ -93,7 +95,7 @@ def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
     """Yield a doubt for each written or deleted object whose effect is not simulated."""
     cluster = plan.before
     doubts: list[Doubt] = []
-    for deletion in plan.pruned_unread:
+    for deletion in plan.unread_deletions:
         if not (_is_scaled_object(deletion) or _is_binding_without_pods(deletion, plan)):
             doubts += deletion_doubts(deletion, cluster)
     for write in plan.sync.writes.values():
@@ -137,8 +139,8 @@ def undefined_config_maps(applied: SimulatedApply) -> Iterator[Doubt]:
     Secrets are left out, since few repositories hold them.
     """
     cluster = applied.before
-    written = {*applied.plan.manifests.documents, *applied.plan.rewritten}
-    if not cluster.assumed_nodes:
+    written = {*applied.plan.manifests.documents, *applied.plan.written_configs}
+    if not cluster.invented_node_count:
         return
     base = applied.plan.base
     in_base = {ObjectName.of(item): item for item in base.items} if base else {}
@@ -157,7 +159,9 @@ def undefined_config_maps(applied: SimulatedApply) -> Iterator[Doubt]:
                     target.shown_name,
                     f"a new pod of {target.shown_name} needs {required.without_key}",
                     "these manifests do not define it",
-                    suspects=suspects.fields_for_obstacle(StartObstacle("", requirement=required)),
+                    suspect_fields=suspects.fields_for_obstacle(
+                        StartObstacle("", missing_object=required)
+                    ),
                     about=str(required.without_key),
                 )
                 yield Doubt.of(origin, DoubtCode.REFERENCE, is_about_outcome=False)
@@ -170,8 +174,8 @@ def _is_scaled_object(write: Write) -> bool:
 
 def _is_handled(write: Write) -> bool:
     """Return whether a written custom resource is simulated, or gets a doubt of its own."""
-    if write.after.typed is not None:  # kschedx has a type for this kind
-        return bool(BY_TYPE[type(write.after.typed)].custom)
+    if write.after.typed_object is not None:  # kschedx has a type for this kind
+        return bool(BY_TYPE[type(write.after.typed_object)].is_custom)
     kind, _, group = write.name.kind.partition(".")
     spec = value_at(write.after.document, "spec")
     return _is_scaled_object(write) or makes_pods(group, kind, spec)
@@ -185,23 +189,27 @@ def _undecided_new_pods(new_pods: NewPods) -> Iterator[Doubt]:
             yield _as_doubt(not_checked_origin(name, reason, "placing"))
         elif reason := pending.held_reason:
             headline = f"{name} is not checked"
-            fields = pending.first_pod.suspects
-            yield _as_doubt(RiskOrigin(name, headline, reason, suspects=fields, about="held"))
+            fields = pending.first_pod.suspect_fields
+            yield _as_doubt(RiskOrigin(name, headline, reason, suspect_fields=fields, about="held"))
     for target, why in new_pods.doubted_starts:
         yield _as_doubt(not_checked_origin(target.shown_name, why, "starting"))
     for workload in new_pods.partly_simulated:
-        if workload.wanted <= workload.capacity:  # with more, it is certain that they do not fit
-            message = f"only {workload.simulated} of its {workload.wanted} pods were simulated"
+        if (
+            workload.wanted_pod_count <= workload.pod_capacity
+        ):  # with more, it is certain that they do not fit
+            message = (
+                f"only {workload.simulated} of its {workload.wanted_pod_count} pods were simulated"
+            )
             name = workload.target.shown_name
-            fields = suspects.replica_fields(workload.wanted)
+            fields = suspects.replica_fields(workload.wanted_pod_count)
             headline = f"{name} is only partly checked"
             yield _as_doubt(
-                RiskOrigin(name, headline, message, suspects=fields, about="placing"),
-                workload.wanted,
+                RiskOrigin(name, headline, message, suspect_fields=fields, about="placing"),
+                workload.wanted_pod_count,
             )
     for blocked in new_pods.blocked_volumes:
         if blocked.volume.driver:  # only set if that driver may allow a second node
-            yield _as_doubt(blocked.origin(), blocked.volume.driver)
+            yield _as_doubt(blocked.risk_origin(), blocked.volume.driver)
 
 
 def _unmodelled_workloads(applied: SimulatedApply) -> Iterator[Doubt]:
@@ -210,11 +218,13 @@ def _unmodelled_workloads(applied: SimulatedApply) -> Iterator[Doubt]:
         if reason := target.why_not_simulated:
             yield _as_doubt(not_checked_origin(target.shown_name, reason, "controller"))
         # The cluster has recorded a refusal of the workload's pods, which may or may not last.
-        if target.change != CHANGED and (refusal := applied.scenario.doubts.get(target.shown_name)):
+        if target.difference != CHANGED and (
+            refusal := applied.scenario.possible_refusals.get(target.shown_name)
+        ):
             yield _as_doubt(
-                not_checked_origin(target.shown_name, refusal.doubt, "refusal"),
+                not_checked_origin(target.shown_name, refusal.not_checked_reason, "refusal"),
                 refusal.code,
-                refusal.about,
+                refusal.object_or_resource,
             )
         pod = applied.world.admission.next_pod_of(target.item)
         scheduler = applied.control_plane.scheduler_for(pod)
@@ -227,9 +237,9 @@ def _unmodelled_workloads(applied: SimulatedApply) -> Iterator[Doubt]:
         for kind, name in _unread_classes(applied, target):
             message = f"no {kind} objects were read, so {name} is unknown"
             origin = not_checked_origin(target.shown_name, message, f"{kind} {name}")
-            yield _as_doubt(replace(origin, suspects=(suspects.in_pod(_CLASS_FIELDS[kind]),)))
+            yield _as_doubt(replace(origin, suspect_fields=(suspects.in_pod(_CLASS_FIELDS[kind]),)))
     if not applied.world.settled:
-        for target in applied.new_or_scaled:
+        for target in applied.new_or_scaled_targets:
             message = "the simulation of its pods never settles"
             yield _as_doubt(not_checked_origin(target.shown_name, message, "endless"))
 
@@ -238,8 +248,8 @@ def _undecided_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[Doubt
     for job in jobs:
         if job.group is None:
             yield _as_doubt(not_checked_origin(job.name, job.unknown_reason, "placing"))
-        # A job whose state is a `finding` would not start anyway, and is reported for that.
-        elif job.group.may_refuse and not job.group.state.finding:
+        # A job whose state is a `is_problem` would not start anyway, and is reported for that.
+        elif job.group.may_refuse and not job.group.state.is_problem:
             plugins = join_names(job.group.may_refuse)
             message = f"{plugins} may keep it waiting and cannot be replayed"
             yield _as_doubt(
@@ -262,10 +272,10 @@ def _missing_facts(analysis: NewPodAnalysis) -> Iterator[tuple[ObjectName, Missi
     stuck.update(
         rollout.target.shown_name
         for rollout in analysis.rollouts
-        if rollout.analysis.outcome.finding
+        if rollout.analysis.outcome.is_problem
     )
     admission = Admission(applied.with_non_workloads, applied.control_plane.server)
-    for target in (*applied.new_or_scaled, *applied.changed):
+    for target in (*applied.new_or_scaled_targets, *applied.changed_targets):
         if target.shown_name in stuck or not applied.pods(target):
             continue
         if any(_unread_classes(applied, target)):
@@ -285,12 +295,12 @@ def _unread_classes(applied: SimulatedApply, target: Target) -> Iterator[tuple[s
         and priority_class not in SYSTEM_PRIORITIES
         and not snapshot.get(PriorityClass, priority_class)
     )
-    if is_absent and not snapshot.read(PriorityClass):
+    if is_absent and not snapshot.was_read(PriorityClass):
         yield "PriorityClass", priority_class
     runtime_class = spec.runtime_class_name
     if (
         runtime_class
         and not snapshot.get(RuntimeClass, runtime_class)
-        and not snapshot.read(RuntimeClass)
+        and not snapshot.was_read(RuntimeClass)
     ):
         yield "RuntimeClass", runtime_class

@@ -61,7 +61,7 @@ def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
 
     # `driver` is set if the volume may allow a second node, which makes it only a doubt.
     attached_elsewhere = (
-        blocked.origin() for blocked in new_pods.blocked_volumes if not blocked.volume.driver
+        blocked.risk_origin() for blocked in new_pods.blocked_volumes if not blocked.volume.driver
     )
     for origin in (*new_pods.explain_pending(rejected_for_volumes), *attached_elsewhere):
         yield RiskTopic.UNUSABLE_CLAIM, origin
@@ -74,14 +74,14 @@ def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
 def _too_many_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
     """Report workloads with more pods than the nodes could hold even if they were empty."""
     for workload in new_pods.partly_simulated:
-        if (excess := workload.wanted - workload.capacity) > 0:
+        if (excess := workload.wanted_pod_count - workload.pod_capacity) > 0:
             name = workload.target.shown_name
-            wanted = workload.wanted
+            wanted = workload.wanted_pod_count
             yield RiskOrigin(
                 name,
                 f"at least {excess} of the {wanted} pods of {name} would not get a node",
-                f"even empty nodes would hold only {workload.capacity}",
-                suspects=suspects.replica_fields(wanted),
+                f"even empty nodes would hold only {workload.pod_capacity}",
+                suspect_fields=suspects.replica_fields(wanted),
                 amount=excess,
             )
 
@@ -93,7 +93,7 @@ def _pods_with_node_name(new_pods: NewPods) -> Iterator[RiskOrigin]:
     """
     applied = new_pods.applied
     nodes = new_pods.applied.world.cluster.nodes
-    for target in applied.new_or_scaled:
+    for target in applied.new_or_scaled_targets:
         for live in applied.pods(target):
             if not live.node or live.ready or live.terminal:
                 continue
@@ -114,7 +114,12 @@ def _pods_with_node_name(new_pods: NewPods) -> Iterator[RiskOrigin]:
             # A kubelet judges the whole pod, but a missing node is missing for any pod.
             grounds = Grounds((live.node,), is_complete=live.node not in nodes)
             origin = RiskOrigin(
-                target.shown_name, headline, why, tuple(rows), suspects=(field,), grounds=grounds
+                target.shown_name,
+                headline,
+                why,
+                tuple(rows),
+                suspect_fields=(field,),
+                grounds=grounds,
             )
             yield replace(origin, facts=WrongNodeName(applied, target, live))
             break  # one pod stands for its workload
@@ -122,12 +127,12 @@ def _pods_with_node_name(new_pods: NewPods) -> Iterator[RiskOrigin]:
 
 def _pods_without_volume(applied: SimulatedApply) -> Iterator[RiskOrigin]:
     """Report pods that stay Pending because the provisioner of their claim is broken."""
-    for target in applied.new_or_scaled:
+    for target in applied.new_or_scaled_targets:
         obstacles = (applied.world.cannot_start.get(live.uid) for live in applied.pods(target))
         reasons = (
             obstacle.clause
             for obstacle in obstacles
-            if obstacle and obstacle.need is NeedKind.VOLUME
+            if obstacle and obstacle.need_kind is NeedKind.VOLUME
         )
         if why := next(reasons, ""):
             prefix = "" if target.is_bare_pod else "a pod of "
@@ -138,8 +143,8 @@ def _pods_without_volume(applied: SimulatedApply) -> Iterator[RiskOrigin]:
 def _waiting_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[RiskOrigin]:
     """Report the jobs whose PodGroup Volcano would not start."""
     for job in jobs:
-        # A job that could not be replayed has no group. A `finding` is a state in which it waits.
-        if (group := job.group) is not None and group.state.finding:
+        # A job that could not be replayed has no group. A `is_problem` is a state in which it waits.
+        if (group := job.group) is not None and group.state.is_problem:
             member_rows = (
                 Row(Label.NODES, f"{pods}: {why}") for pods, why in group.members_by_reason()
             )
@@ -148,7 +153,7 @@ def _waiting_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[RiskOri
                 f"{job.name} would wait",
                 group.reason,
                 (*group.rows, *map(Row.as_detail, member_rows)),
-                suspects=suspects.fields_for_gang(cause.code for cause in group.causes),
+                suspect_fields=suspects.fields_for_gang(cause.code for cause in group.causes),
                 amount=max(group.min_member, 1),
             )
 

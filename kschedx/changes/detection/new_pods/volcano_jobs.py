@@ -52,7 +52,7 @@ def schedule_new_jobs(
     if reason:
         return [VolcanoJobOutcome(ObjectName.of(job), None, reason) for job in jobs]
     cluster = cluster.with_objects(objects)
-    batch = scheduler.batch(cluster)
+    batch = scheduler.run_batch_session(cluster)
     return [
         VolcanoJobOutcome(
             ObjectName.of(job), explain_group(batch.groups[key_of(job)], batch, cluster)

@@ -40,7 +40,9 @@ def wave_obstacles(plan: ApplyPlan) -> Iterator[Obstacle]:
     """Yield each hook, workload or claim that is in an earlier wave than an object it needs."""
     manifests = plan.manifests
     documents = manifests.documents.values()
-    if not any(SYNC_WAVE in document.item.metadata.annotations for document in documents):
+    if not any(
+        SYNC_WAVE in document.metadata_object.metadata.annotations for document in documents
+    ):
         return
     for item in manifests.items:
         if (
@@ -70,7 +72,7 @@ def _needed_objects(manifests: Manifests, item: Object) -> Iterator[tuple[str, s
         yield "ServiceAccount", account
     yield "PriorityClass", spec.priority_class_name
     yield "RuntimeClass", spec.runtime_class_name or ""
-    for required in requirements_of(item, manifests.written) or ():
+    for required in requirements_of(item, manifests.all_objects) or ():
         if not required.is_for_images:  # an image may be pulled without its pull Secret
             yield required.kind, required.name
 
@@ -82,7 +84,7 @@ def _find_in_later_wave(
 
     Return None otherwise. Waves are only comparable within one Application and one sync phase.
     """
-    phase, wave = manifests.wave(dependent.parts)
+    phase, wave = manifests.sync_phase_and_wave(dependent.as_tuple)
     is_namespaced = not kind.endswith("Class")
     for key in manifests.documents:
         other_kind, other_namespace, other_name = key
@@ -90,8 +92,8 @@ def _find_in_later_wave(
             continue
         if is_namespaced and other_namespace != dependent.namespace:
             continue
-        other_phase, other_wave = manifests.wave(key)
-        is_same_app = manifests.deployer(key).name == manifests.deployer(dependent.parts).name
+        other_phase, other_wave = manifests.sync_phase_and_wave(key)
+        is_same_app = manifests.deployer(key).name == manifests.deployer(dependent.as_tuple).name
         is_later = is_same_app and other_phase == phase and other_wave > wave
         return ObjectName(*key) if is_later else None
     return None
@@ -111,7 +113,7 @@ def _is_missing(plan: ApplyPlan, kind: str, name: str, dependent: Object) -> boo
     object_type = BY_NAME[kind].type
     namespaced_key = f"{dependent.namespace}/{name}"
     is_stored = cluster.get(object_type, name) or cluster.get(object_type, namespaced_key)
-    return cluster.read(object_type) and not is_stored
+    return cluster.was_read(object_type) and not is_stored
 
 
 def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obstacle]:
@@ -119,7 +121,9 @@ def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obst
     manifests = plan.manifests
     name = ObjectName.of(claim)
     cluster = plan.cluster_with_policies
-    admitted = Admission(cluster, plan.sync.release).claim(claim)  # this sets the default class
+    admitted = Admission(cluster, plan.sync.release).admit_claim(
+        claim
+    )  # this sets the default class
     storage_class = cluster.get(StorageClass, storage_class_name(admitted))
     if storage_class is None or storage_class.volume_binding_mode != WAIT_FOR_FIRST_CONSUMER:
         return
@@ -172,12 +176,12 @@ def _early_workload_obstacle(
         (_WAVE_ORDER_ROW,),
         facts=NeedsLaterWave(needed, wave_of_pods),
         grounds=Grounds.only(needed, _wave_number(manifests, needed)),
-        suspects=tuple(suspects.claim_name_fields(needed.name)) if is_claim else (),
+        suspect_fields=tuple(suspects.claim_name_fields(needed.name)) if is_claim else (),
         about="sync wave",
     )
     return topic, origin
 
 
 def _wave_number(manifests: Manifests, name: ObjectName) -> int:
-    _, wave = manifests.wave(name.parts)
+    _, wave = manifests.sync_phase_and_wave(name.as_tuple)
     return wave

@@ -28,13 +28,15 @@ def refused_fields(
     """
     if certain:
         for target in plan.targets:  # the workloads and bare pods of the manifests
-            yield from ((target.shown_name, invalid) for invalid in target.refused)
+            yield from ((target.shown_name, invalid) for invalid in target.refused_fields)
         for resource in plan.resource_changes:  # the custom resources of operators
-            if resource.refused:
-                yield resource.shown, resource.refused
+            if resource.refused_field:
+                yield resource.shown_name, resource.refused_field
     for name, invalid in problems_with_fault(plan, ValidationFault.COMBINATION):
         # Kinds with pods are judged as targets. A hook's earlier object is normally deleted first.
-        is_hook = plan.manifests.hook_rules.events(plan.manifests.documents[name.parts].item)
+        is_hook = plan.manifests.hook_rules.trigger_events(
+            plan.manifests.documents[name.as_tuple].metadata_object
+        )
         has_pods = name.kind in BY_NAME and BY_NAME[name.kind].type_if_loaded in KINDS_WITH_PODS
         if invalid.is_certain == certain and not (is_hook or has_pods):
             yield name, invalid
@@ -69,17 +71,17 @@ def apply_conflict_origin(target: Target) -> RiskOrigin:
 
     That happens if the manifest changes a field that another field manager has set.
     """
-    fields = [f"spec.{field}" for field in target.overwrites]
+    fields = [f"spec.{field}" for field in target.overwritten_fields]
     names = join_names(fields)
     scaling = target.scaling
     label = f"somebody else has set {names} since, such as an autoscaler or kubectl"
-    if scaling and target.overwrites == ("replicas",):
-        label = f"{scaling.limits.scaler} has set {names} since"
+    if scaling and target.overwritten_fields == ("replicas",):
+        label = f"{scaling.limits.autoscaler_text} has set {names} since"
     return RiskOrigin(
         target.shown_name,
-        f"{target.conflicts} would fail with a conflict in {target.shown_name}",
+        f"{target.conflicting_command} would fail with a conflict in {target.shown_name}",
         label,
         facts=ApplyConflict(target),
-        suspects=suspects.fields_at(*fields),
-        grounds=Grounds.only(*fields, scaling.limits.scaler if scaling else None),
+        suspect_fields=suspects.fields_at(*fields),
+        grounds=Grounds.only(*fields, scaling.limits.autoscaler_text if scaling else None),
     )

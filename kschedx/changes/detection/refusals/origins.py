@@ -38,10 +38,10 @@ def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
         origin = replace(_refusal_origin(name, refused), facts=RefusedChange(refused))
         yield RiskTopic.IMMUTABLE_FIELD, origin
     for name, write in plan.sync.writes.items():
-        for unknown in write.validation.ignored:
+        for unknown in write.validation.ignored_by_server:
             origin = replace(_refusal_origin(name, unknown, "may"), rows=(_UNKNOWN_FIELD_ROW,))
             yield RiskTopic.UNKNOWN_FIELD, origin
-        for dropped in write.validation.dropped:
+        for dropped in write.validation.dropped_by_tool:
             headline = f"Flux would silently drop a field of {name}"
             yield (
                 RiskTopic.DROPPED_FIELD,
@@ -50,7 +50,7 @@ def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
     for name, refused in unserved_manifests(plan):
         if not _may_be_served(name, plan):
             yield RiskTopic.NOT_SERVED, _not_served_origin(name, refused, plan)
-    conflicting = (target for target in plan.targets if target.conflicts)
+    conflicting = (target for target in plan.targets if target.conflicting_command)
     for target in conflicting:
         yield RiskTopic.CONFLICT, apply_conflict_origin(target)
 
@@ -73,7 +73,7 @@ def possible_refusals(plan: ApplyPlan) -> Iterator[Doubt]:
 
 def _may_be_served(name: ObjectName, plan: ApplyPlan) -> bool:
     """Return whether the cluster's version is a guess, and some version serves the manifest."""
-    manifest = plan.manifests.documents[name.parts]
+    manifest = plan.manifests.documents[name.as_tuple]
     return plan.sync.release.is_assumed and (manifest.api_version, manifest.kind) in served_kinds()
 
 
@@ -85,7 +85,7 @@ def _refusal_origin(name: ObjectName, invalid: InvalidField, verb: str = "would"
         name,
         headline,
         invalid.message,
-        suspects=fields,
+        suspect_fields=fields,
         about=invalid.field,
         grounds=grounds.of_invalid_field(invalid),
     )
@@ -93,13 +93,13 @@ def _refusal_origin(name: ObjectName, invalid: InvalidField, verb: str = "would"
 
 def _not_served_origin(name: ObjectName, refused: InvalidField, plan: ApplyPlan) -> RiskOrigin:
     assert refused.remedy is not None
-    manifest = plan.manifests.documents[name.parts]
+    manifest = plan.manifests.documents[name.as_tuple]
     # The correction sets exactly one field, "apiVersion" or "kind". That is the one at fault.
     (correction,) = refused.remedy.values
     field, _ = correction
     origin = replace(
         _refusal_origin(name, refused),
-        suspects=suspects.fields_at(field),
+        suspect_fields=suspects.fields_at(field),
         cause=(refused.why,),
         grounds=Grounds.only(manifest.api_version, manifest.kind),
     )

@@ -2,7 +2,7 @@
 
 A snapshot leaves some things open, such as the order of events and how long pods take to stop. So a
 drain is simulated in several "runs". It is stuck if all of them are, and "at risk" if the worst run
-is stuck and another one completes. An outcome that is a `finding` is one of those two.
+is stuck and another one completes. An outcome that is a `is_problem` is one of those two.
 """
 
 from collections.abc import Iterator, Sequence
@@ -51,37 +51,39 @@ class DrainAnalysis(Record, dict=True):
         """Analyse a drain that was simulated in these orders of events."""
         seen = deciding_runs(runs)
         # Even if every run succeeds, a Pending pod whose fate is unknown may take needed room.
-        if seen.best is None and seen.worst.succeeds:
-            seen.worst.doubt_undecided_pods()
+        if seen.best_run is None and seen.worst_run.succeeds:
+            seen.worst_run.doubt_undecided_pods()
         return cls(seen)
 
     @property
-    def worst(self) -> SimulatedMaintenance:
-        return self.compared_runs.worst
+    def worst_run(self) -> SimulatedMaintenance:
+        return self.compared_runs.worst_run
 
     @property
-    def best(self) -> SimulatedMaintenance:
+    def best_run(self) -> SimulatedMaintenance:
         """A run that succeeds although the worst one fails, or else the worst run itself."""
-        return self.compared_runs.best or self.worst
+        return self.compared_runs.best_run or self.worst_run
 
     @cached_property
-    def run(self) -> DrainRun:
+    def run_report(self) -> DrainRun:
         """The report of the worst run."""
-        return describe_drain(self.worst)
+        return describe_drain(self.worst_run)
 
     @cached_property
     def outcome(self) -> DrainOutcome:
         """The outcome over all runs."""
         # The worst run fails and another succeeds. A run that has not `settled` proves nothing.
-        if self.compared_runs.best is not None:
-            return DrainOutcome.AT_RISK if self.worst.world.settled else DrainOutcome.NOT_CHECKED
-        if self.run.outcome is not DrainOutcome.COMPLETES:
-            return self.run.outcome
+        if self.compared_runs.best_run is not None:
+            return (
+                DrainOutcome.AT_RISK if self.worst_run.world.settled else DrainOutcome.NOT_CHECKED
+            )
+        if self.run_report.outcome is not DrainOutcome.COMPLETES:
+            return self.run_report.outcome
         # The drain completes in the simulation. But a loss may rest only on the assumption that new
         # pods stay not Ready, and a webhook that is not simulated may refuse an eviction.
-        if self.worst.workloads_needing_recovery(
-            self.run.workloads_losing_pods
-        ) or eviction_webhooks(self.worst.world):
+        if self.worst_run.workloads_needing_recovery(
+            self.run_report.workloads_losing_pods
+        ) or eviction_webhooks(self.worst_run.world):
             return DrainOutcome.NOT_CHECKED
         return DrainOutcome.COMPLETES
 
@@ -90,25 +92,25 @@ class DrainAnalysis(Record, dict=True):
         """Everything that stops the drain, also on later nodes; None if nothing does."""
         if self.outcome is DrainOutcome.BY_FORCE:
             # The upgrade has removed a node with its pods. Find out why those did not leave.
-            unforced = without_force(self.worst)
-            return find_blockers(unforced) if unforced.blocked else None
-        return find_blockers(self.worst) if self.outcome.finding else None
+            unforced = without_force(self.worst_run)
+            return find_blockers(unforced) if unforced.blocked_pods else None
+        return find_blockers(self.worst_run) if self.outcome.is_problem else None
 
     @cached_property
     def end_state(self) -> DrainEndState:
         """How the drain ends, including the harm on nodes that a stuck drain does not reach."""
-        return end_state_beyond_blockers(self.run, self.blockers)
+        return end_state_beyond_blockers(self.run_report, self.blockers)
 
     @cached_property
     def pools(self) -> tuple[Pool, ...]:
         """The node pools that the drained nodes belong to."""
-        plan = self.worst.maintenance
+        plan = self.worst_run.maintenance
         return tuple(pools_of(plan.cluster).containing(plan.nodes))
 
     @property
-    def subject(self) -> str:
+    def change_text(self) -> str:
         """The change in words, such as "the upgrade of pool general"."""
-        plan = self.worst.maintenance
+        plan = self.worst_run.maintenance
         count = len(plan.nodes)
         nodes = inflect(count, plan.nodes[0], f"{count} nodes")
         # A pool that is not labelled has a name that kschedx has made up.
@@ -120,18 +122,20 @@ class DrainAnalysis(Record, dict=True):
     @property
     def first_blocked(self) -> tuple[UnevictedPod, ObjectName] | None:
         """The pod at which the drain stops, with its workload; None if it does not stop."""
-        if (blockers := self.blockers) is None or not self.outcome.finding:
+        if (blockers := self.blockers) is None or not self.outcome.is_problem:
             return None
         # If a budget would stop the drain even with a missing option such as --force, name that.
-        run = blockers.with_options if blockers.has_budget_behind_options else blockers.stuck
-        first = run.blocked[0]
+        run = (
+            blockers.run_with_options if blockers.has_budget_behind_options else blockers.stuck_run
+        )
+        first = run.blocked_pods[0]
         owner = run.world.store.workload_of(first.pod) or Owner.of(first.pod.pod)
         return first, ObjectName(*owner)
 
     def summarizer(self, effects: tuple[Effect, ...]) -> DrainSummarizer:
         """Return the object that words the result, given the effects on workloads in all runs."""
         return DrainSummarizer(
-            self.worst, self.run, self.outcome, self.end_state, effects, self.blockers
+            self.worst_run, self.run_report, self.outcome, self.end_state, effects, self.blockers
         )
 
     def summary(self, effects: tuple[Effect, ...]) -> DrainSummary:
@@ -142,21 +146,25 @@ class DrainAnalysis(Record, dict=True):
     def prediction(self) -> str:
         """The clause for a drain without a risk: that it completes, and how long it takes."""
         # Give no duration if it is mostly a grace period, which the pod may not use up.
-        if not self.run.seconds or any(long_grace_period_rows(self.worst, self.run)):
-            return f"{self.subject} would complete"
-        return f"{self.subject} would complete in about {format_rounded(self.run.seconds)}"
+        if not self.run_report.seconds or any(
+            long_grace_period_rows(self.worst_run, self.run_report)
+        ):
+            return f"{self.change_text} would complete"
+        return (
+            f"{self.change_text} would complete in about {format_rounded(self.run_report.seconds)}"
+        )
 
 
 def _unsure_rows(runs: DecidingRuns) -> Iterator[Row]:
     """Yield the doubts that follow from comparing runs, and one assumption about new pods."""
     for clause in runs.depends_on:
         yield Row(Label.UNSURE, clause)
-    if runs.stuck_earlier is not None and runs.stuck_earlier.blocked:
+    if runs.stuck_earlier is not None and runs.stuck_earlier.blocked_pods:
         yield Row(
             Label.UNSURE, f"it may also get stuck{blocked_summary(runs.stuck_earlier).cause_suffix}"
         )
     # For example, a webhook is assumed to add a sidecar to the new pods.
-    assumption = next(describe_additions(created_pods(runs.worst), assumed=True), None)
+    assumption = next(describe_additions(created_pods(runs.worst_run), assumed=True), None)
     if assumption is not None:
         yield assumption_row(assumption)
 

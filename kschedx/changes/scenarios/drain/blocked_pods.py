@@ -30,11 +30,11 @@ _TOO_SHORT: Final = "the timeout is too short"
 
 def name_staying_pods(simulated: SimulatedMaintenance) -> str:
     """Name the first pod that blocks the drain, and all that block it for the same reason."""
-    first = simulated.blocked[0]
+    first = simulated.blocked_pods[0]
     pods = (
         blocked.pod
-        for blocked in simulated.blocked
-        if blocked.why == first.why and blocked.budgets == first.budgets
+        for blocked in simulated.blocked_pods
+        if blocked.block_reason == first.block_reason and blocked.budgets == first.budgets
     )
     return name_pods(pods, simulated.world)
 
@@ -44,21 +44,21 @@ def blocked_summary(simulated: SimulatedMaintenance, *, certain: bool = False) -
 
     `certain` says that the drain is known to get stuck in every case, even if pods stop at once.
     """
-    first = simulated.blocked[0]
-    if first.why in NEEDED_OPTION:
+    first = simulated.blocked_pods[0]
+    if first.block_reason in NEEDED_OPTION:
         kinds = join_few_names([_REFUSED_PODS[why] for why in _pods_by_refusal(simulated)])
         rows = (Row(Label.NEEDS, text) for text in needed_options(simulated))
         return DrainSummary(f"the command refuses to evict {kinds}", tuple(rows))
-    if first.why is BlockReason.TERMINATING:
+    if first.block_reason is BlockReason.TERMINATING:
         return _terminating_pod_summary(simulated, first.pod, certain=certain)
-    if first.why is BlockReason.COMES_BACK:
+    if first.block_reason is BlockReason.COMES_BACK:
         # Unlike kubectl, a managed upgrade such as that of EKS also waits for newly arrived pods.
         name = name_pods([first.pod], simulated.world)
         why = Row(Label.WHY, "the service waits for the node to be empty")
         return DrainSummary(f"{name} tolerates the cordon, and comes back to the node", (why,))
-    stuck_node = next(node for node in simulated.drained if not node.drained)
+    stuck_node = next(node for node in simulated.node_drains if not node.is_drained)
     # More time would not help a pod with several budgets, which can never be evicted.
-    if stuck_node.out_of_time and first.why is not BlockReason.SEVERAL_BUDGETS:
+    if stuck_node.out_of_time and first.block_reason is not BlockReason.SEVERAL_BUDGETS:
         text = (
             f"PodDisruptionBudget {first.budgets[0]} still keeps {name_staying_pods(simulated)} "
             "when it expires"
@@ -77,9 +77,9 @@ def refusal_without_option(why: BlockReason) -> str:
 def _pods_by_refusal(simulated: SimulatedMaintenance) -> dict[BlockReason, list[LivePod]]:
     """Return the pods that kubectl refuses to evict without a further option, by the reason."""
     by_reason: dict[BlockReason, list[LivePod]] = {}
-    for blocked in simulated.blocked:
-        if blocked.why in NEEDED_OPTION:
-            by_reason.setdefault(blocked.why, []).append(blocked.pod)
+    for blocked in simulated.blocked_pods:
+        if blocked.block_reason in NEEDED_OPTION:
+            by_reason.setdefault(blocked.block_reason, []).append(blocked.pod)
     return by_reason
 
 
@@ -119,7 +119,7 @@ def _terminating_pod_summary(
     live = world.store.pods.get(live.key) or live  # its latest state, if it still exists
     name = f"pod {live.key}"
     why = Row(Label.WHY, f"it {why_not_removed(world, live)}")
-    if live.stuck or live.node in world.initial.dead_nodes:
+    if live.cannot_start_or_stop or live.node in world.initial.dead_nodes:
         return DrainSummary(f"{name} is never removed", (why,))
     if live.pod.blocking_finalizers:
         doubt = Row(Label.UNSURE, "the controller that should remove it is not simulated")

@@ -27,14 +27,17 @@ def budget_summary(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> Dr
     """Explain why the budgets of the pod `blocked` keep it on its node."""
     key = blocked.budgets[0]
     workload = simulated.world.store.workload_of(blocked.pod)
-    if blocked.why is BlockReason.SEVERAL_BUDGETS:
+    if blocked.block_reason is BlockReason.SEVERAL_BUDGETS:
         summary = _explain_several_budgets(simulated, blocked)
-    elif hold := simulated.operators.obstacle(key, blocked.pod):
+    elif hold := simulated.operators.eviction_hold(key, blocked.pod):
         summary = _explain_operator_hold(simulated, key, hold)
     else:
         summary = _explain_by_pod_counts(simulated, blocked)
     # An operator whose rules are not known owns the budget, and may change it during the drain.
-    if blocked.why is not BlockReason.SEVERAL_BUDGETS and simulated.operators.unknown_owner(key):
+    if (
+        blocked.block_reason is not BlockReason.SEVERAL_BUDGETS
+        and simulated.operators.unknown_owner(key)
+    ):
         cause = f"PodDisruptionBudget {key} blocks it, but may be lifted by its owner"
         budget = _budget(simulated, key)
         rule = format_budget_limit(budget.spec)
@@ -61,7 +64,7 @@ def _explain_several_budgets(
     )
     # An operator's budget may select the pod only for now. What it waits for is then the cause.
     for key in keys:
-        if hold := simulated.operators.obstacle(key, blocked.pod):
+        if hold := simulated.operators.eviction_hold(key, blocked.pod):
             why = Row(Label.WHY, hold.reason)
             return DrainSummary(f"PodDisruptionBudget {key} {hold.cause}", (why, *rows))
     return DrainSummary(f"{len(keys)} PodDisruptionBudgets cover the same pod", rows)
@@ -72,7 +75,7 @@ def _explain_operator_hold(
 ) -> DrainSummary:
     """Explain why an operator holds the eviction back, and what is wrong with the awaited pod."""
     why = Row(Label.WHY, hold.reason)
-    awaited = hold.waits_for
+    awaited = hold.awaited_pod
     summary = DrainSummary(f"PodDisruptionBudget {key} {hold.cause}", (why,))
     if awaited is None:
         return summary
@@ -154,6 +157,6 @@ def _why_not_counted(
         return "its status is SyncFailed, for an unknown reason"
     if not status.expected_pods and all(live.owner is None for live in covered):
         return f"they have no controller, but {rule} needs a replica count"
-    if blocked.why is BlockReason.NOT_COUNTED or not status.expected_pods:
+    if blocked.block_reason is BlockReason.NOT_COUNTED or not status.expected_pods:
         return "its status is out of date"
     return ""

@@ -33,16 +33,17 @@ def end_state_beyond_blockers(run: DrainRun, blockers: Blockers | None) -> Drain
     workloads of the blocking budgets. It also leaves out permanent losses if a budget waits for
     room, because a fix that adds room may prevent those too.
     """
-    if blockers is None or blockers.unblocked is None or not run.stopped_at:
+    if blockers is None or blockers.run_without_budgets is None or not run.stopped_at:
         return run.end_state
-    initial = blockers.stuck.world.initial
-    unblocked_end = describe_drain(blockers.unblocked).end_state
+    initial = blockers.stuck_run.world.initial
+    unblocked_end = describe_drain(blockers.run_without_budgets).end_state
     # `blockers.pods` has one blocked pod for each blocking budget, by the budget's key.
-    budget_keys = set(filter(initial.covered_keys, blockers.pod_by_budget))
-    covered_pods = (live for key in budget_keys for live in initial.covered_pods(key))
+    budget_keys = set(filter(initial.pod_keys_of_budget, blockers.pod_by_budget))
+    covered_pods = (live for key in budget_keys for live in initial.pods_of_budget(key))
     blocking_workloads = {initial.store.workload_of(live) for live in covered_pods}
     is_room_irrelevant = all(
-        stays_despite_room(blockers.stuck, blocked) for blocked in blockers.pod_by_budget.values()
+        stays_despite_room(blockers.stuck_run, blocked)
+        for blocked in blockers.pod_by_budget.values()
     )
 
     worst_by_owner = {effect.owner: effect for effect in run.end_state.effects}
@@ -66,7 +67,7 @@ def workload_outcome_in_drain(
 
     `before` is the state of the cluster that the outcome is compared with.
     """
-    reader = simulated.result.reader_since(before)
+    reader = simulated.result.effect_reader_since(before)
     outcome = EndState(simulated.world, owner, before, reader).outcome()
     return replace(outcome, drain=end_state, effects=end_state.effects)
 

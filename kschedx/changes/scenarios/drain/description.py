@@ -96,7 +96,9 @@ class _DrainRunBuilder:
         """Why a workload's new pods are not simulated. `_workload_of` fills this in."""
         self._left_pending = simulated.left_pending
         self.stop_time_by_uid = {
-            event.pod.uid: event.at for event in self.world.events if event.code == "stopped"
+            event.pod.uid: event.at_seconds
+            for event in self.world.events
+            if event.code == "stopped"
         }
 
     def build(self) -> DrainRun:
@@ -104,31 +106,37 @@ class _DrainRunBuilder:
         world = self.world
         nodes = tuple(
             DrainedNodeRun(
-                node.node, node.drained, node.began, node.ended - node.began, node.evicted
+                node.node,
+                node.is_drained,
+                node.began_at,
+                node.ended_at - node.began_at,
+                node.evicted,
             )
-            for node in simulated.drained
+            for node in simulated.node_drains
         )
         outcome = self._outcome()
         end_state = self._end_state(completes=outcome is DrainOutcome.COMPLETES)
         # `EndState` describes a simulation for one workload. With an owner that does not exist, it
         # has only the harm to all others.
         no_workload = Owner("Node", "", "")
-        preemption = EndState(world, no_workload, world.initial, simulated.result.reader).outcome()
+        preemption = EndState(
+            world, no_workload, world.initial, simulated.result.effect_reader
+        ).outcome()
 
-        all_blocked = simulated.all_blocked
+        all_blocked = simulated.all_blocked_pods
         blocked_pods = tuple(map(self._describe_blocked_pod, all_blocked))
         budget_lines = (line for blocked in all_blocked for line in self._budget_obstacles(blocked))
         return DrainRun(
             outcome=outcome,
             end_state=end_state,
             preemption=preemption,
-            stopped_at=simulated.stopped_at,
+            stopped_at=simulated.stuck_node_name,
             nodes=nodes,
             blocked=blocked_pods,
             held_by=tuple(dict.fromkeys(budget_lines)),
             budgets=tuple(self._budget_uses()),
             came_back=tuple(self._pods_that_came_back()),
-            preempted=victims_of(simulated.own_events),
+            preempted=victims_of(simulated.events_caused_by_change),
             timeline=tuple(self._timeline()),
             not_checked=self._why_not_checked(),
         )
@@ -150,7 +158,9 @@ class _DrainRunBuilder:
         initial = self.world.initial
         outcomes = tuple(self._workload_outcomes())
         # Only pods that ran before the drain count as having emptyDir data to lose.
-        deleted = (event.pod for event in simulated.own_events if event.code == "deleted")
+        deleted = (
+            event.pod for event in simulated.events_caused_by_change if event.code == "deleted"
+        )
         old_pods = (
             live for live in deleted if live.node and initial.has_pod(live) and not live.terminal
         )
@@ -164,26 +174,26 @@ class _DrainRunBuilder:
                 live.key for live in old_pods if simulated.operators.has_local_data(live)
             ),
             lost_claims=lost_claims(simulated),
-            tied_claims=tuple(self._tied_claims(outcomes)),
+            local_claims_by_workload=tuple(self._tied_claims(outcomes)),
         )
 
     def _tied_claims(self, outcomes: Iterable[Outcome]) -> Iterator[tuple[ObjectName, str]]:
         """Yield each workload with a claim that ties one of its Pending pods to a drained node."""
         for outcome in outcomes:
-            for key in outcome.pending:
+            for key in outcome.pending_replacements:
                 _, claims = tied_node(self.world.store.pods[key], self.simulated)
                 yield from ((outcome.workload, claim) for claim in claims)
 
     def _outcome(self) -> DrainOutcome:
         if not self.world.settled:
             return DrainOutcome.NOT_CHECKED
-        if self.simulated.stopped_at:
+        if self.simulated.stuck_node_name:
             may_not_be_stuck = self._unsimulated_waits() or self.simulated.may_have_no_blocker
             return DrainOutcome.NOT_CHECKED if may_not_be_stuck else DrainOutcome.STUCK
         if self.world.not_checked or self.simulated.doubts:
             return DrainOutcome.NOT_CHECKED
         # The upgrade has not stopped, so it has removed any undrained node by force.
-        is_forced = any(not node.drained for node in self.simulated.drained)
+        is_forced = any(not node.is_drained for node in self.simulated.node_drains)
         return DrainOutcome.BY_FORCE if is_forced else DrainOutcome.COMPLETES
 
     def _unsimulated_waits(self) -> tuple[str, ...]:
@@ -207,10 +217,10 @@ class _DrainRunBuilder:
 
         on_stuck_node = [
             blocked
-            for blocked in self.simulated.all_blocked
-            if blocked.pod.node == self.simulated.stopped_at
+            for blocked in self.simulated.all_blocked_pods
+            if blocked.pod.node == self.simulated.stuck_node_name
         ]
-        if any(blocked.why is not BlockReason.BUDGET for blocked in on_stuck_node):
+        if any(blocked.block_reason is not BlockReason.BUDGET for blocked in on_stuck_node):
             return ()
         blocking_budgets = dict.fromkeys(blocked.budgets[0] for blocked in on_stuck_node)
         if not blocking_budgets.keys() <= doubt_by_budget.keys():
@@ -225,17 +235,19 @@ class _DrainRunBuilder:
     def _describe_blocked_pod(self, blocked: UnevictedPod) -> BlockedPod:
         live = blocked.pod
         message = self._why_blocked(blocked)
-        return BlockedPod(live.key, live.node, blocked.why.value, blocked.budgets, message)
+        return BlockedPod(live.key, live.node, blocked.block_reason.value, blocked.budgets, message)
 
     def _why_blocked(self, blocked: UnevictedPod) -> str:
-        match blocked.why:
+        match blocked.block_reason:
             case BlockReason.NO_CONTROLLER | BlockReason.LOCAL_DATA | BlockReason.DAEMON_SET:
-                option = NEEDED_OPTION[blocked.why]
-                objection = _OBJECTIONS[blocked.why]
+                option = NEEDED_OPTION[blocked.block_reason]
+                objection = _OBJECTIONS[blocked.block_reason]
                 has_data = self.simulated.operators.has_local_data(blocked.pod)
-                if blocked.why is BlockReason.LOCAL_DATA and not has_data:
+                if blocked.block_reason is BlockReason.LOCAL_DATA and not has_data:
                     objection = "emptyDir volumes, which are only scratch space"
-                if blocked.why is BlockReason.NO_CONTROLLER and operator_of(blocked.pod.pod):
+                if blocked.block_reason is BlockReason.NO_CONTROLLER and operator_of(
+                    blocked.pod.pod
+                ):
                     objection = f"{operator_of(blocked.pod.pod)} owns it, but not as its controller"
                 return f"{objection}; kubectl drain refuses to delete such pods without {option}"
             case BlockReason.SEVERAL_BUDGETS:
@@ -250,7 +262,7 @@ class _DrainRunBuilder:
             case BlockReason.BUDGET | BlockReason.NOT_COUNTED:
                 key = blocked.budgets[0]
                 status = self.world.snapshot.all(PodDisruptionBudget)[key].status
-                if blocked.why is BlockReason.NOT_COUNTED or not status.expected_pods:
+                if blocked.block_reason is BlockReason.NOT_COUNTED or not status.expected_pods:
                     return f"PodDisruptionBudget {key} cannot be counted, and allows no eviction"
                 needed = format_count(status.desired_healthy, "Ready pod")
                 return f"PodDisruptionBudget {key} needs {needed} and has {status.current_healthy}"
@@ -258,16 +270,16 @@ class _DrainRunBuilder:
     def _why_terminating(self, live: LivePod) -> str:
         live = self.world.store.pods.get(live.key) or live
         if live.node in self.world.initial.dead_nodes:
-            return f"deleted, but {self.world.initial.why_dead(live.node)}"
+            return f"deleted, but {self.world.initial.why_node_is_dead(live.node)}"
         if finalizers := live.pod.blocking_finalizers:
             return f"deleted, but held by finalizer {join_names(finalizers)}"
-        if live.stuck:
+        if live.cannot_start_or_stop:
             return "deleted, but not stopped long after its grace period"
         return "deleted, but not stopped before the timeout"
 
     def _budget_obstacles(self, blocked: UnevictedPod) -> Iterator[str]:
         """Yield the reasons why the blocked pod's budget allows no eviction."""
-        if blocked.why not in (BlockReason.BUDGET, BlockReason.NOT_COUNTED):
+        if blocked.block_reason not in (BlockReason.BUDGET, BlockReason.NOT_COUNTED):
             return
         key = blocked.budgets[0]
         budget = self.world.snapshot.all(PodDisruptionBudget)[key]
@@ -275,7 +287,7 @@ class _DrainRunBuilder:
         if unscaled := uncountable_pods(self.world, key):
             owners = join_names(sorted({str(live.owner) for live in unscaled}))
             yield f"{key} also covers pods of {owners}, without a scale subresource"
-        if obstacle := self.simulated.operators.obstacle(key, blocked.pod):
+        if obstacle := self.simulated.operators.eviction_hold(key, blocked.pod):
             yield f"{key} {obstacle.cause}"
         if obstacle or unscaled or not expected or budget.status.sync_failed:
             return  # the number of Ready pods is not why this budget refuses
@@ -315,7 +327,7 @@ class _DrainRunBuilder:
     def _workload_outcomes(self) -> list[Outcome]:
         """Return the outcome of each workload that the drain affects, the worst first."""
         events_by_workload: dict[Owner | None, list[SimulationEvent]] = {}
-        for event in self.simulated.own_events:
+        for event in self.simulated.events_caused_by_change:
             events_by_workload.setdefault(self._workload_of(event.pod), []).append(event)
         outcomes: list[Outcome] = []
         for workload, events in events_by_workload.items():
@@ -334,14 +346,16 @@ class _DrainRunBuilder:
 
     def _outcome_of(self, workload: Owner, events: list[SimulationEvent]) -> Outcome:
         world = self.world
-        reader = self.simulated.result.reader
+        reader = self.simulated.result.effect_reader
         outcome = EndState(world, workload, world.initial, reader, events).outcome()
         pending = [live.key for live in self._left_pending if self._workload_of(live) == workload]
         # If the fate of one Pending pod is unknown, the workload is not checked, and lists none.
         reasons = map(describe_not_checked(world).get, reversed(pending))
         doubt = next(filter(None, reasons), "")
         not_checked = doubt or self.not_simulated.get(workload, "")
-        return replace(outcome, pending=() if doubt else tuple(pending), not_checked=not_checked)
+        return replace(
+            outcome, pending_replacements=() if doubt else tuple(pending), not_checked=not_checked
+        )
 
     def _pods_that_came_back(self) -> Iterator[str]:
         """Yield the new pods that were scheduled onto a drained node despite its cordon."""
@@ -367,14 +381,14 @@ class _DrainRunBuilder:
             key for budgets in budgets_by_pod.values() for key in budgets
         )
         # The refusal of a pod with several budgets has no such event.
-        for blocked in self.simulated.all_blocked:
-            if blocked.why is BlockReason.SEVERAL_BUDGETS:
+        for blocked in self.simulated.all_blocked_pods:
+            if blocked.block_reason is BlockReason.SEVERAL_BUDGETS:
                 refused_pod_counts.update(blocked.budgets)
         for key, count in sorted(refused_pod_counts.items(), key=lambda item: (-item[1], item[0])):
             budget = self.world.snapshot.get(PodDisruptionBudget, key)
             if budget is None:  # a script has deleted it since
                 continue
-            pods = self.world.initial.covered_pods(key)
+            pods = self.world.initial.pods_of_budget(key)
             status = budget.status
             healthy = sum(live.ready and not live.terminating for live in pods)
             yield BudgetUse(
@@ -400,7 +414,7 @@ class _DrainRunBuilder:
         for merge_key, group in groupby(range(len(events)), key=merge_keys.__getitem__):
             positions = list(group)
             # A node event's `events` is the number of pod events that happened before it.
-            while node_events and node_events[0].events <= positions[0]:
+            while node_events and node_events[0].pod_events_before_count <= positions[0]:
                 yield self._node_entry(node_events.popleft())
             if merge_key is None:
                 continue
@@ -426,8 +440,8 @@ class _DrainRunBuilder:
         victims: set[tuple[Seconds, str]] = set()
         for event in self.world.events:
             if event.code == "preempts":
-                victims = {(event.at, key) for key in event.facts["victims"]}
-            is_victim = event.code == "deleted" and (event.at, event.pod.key) in victims
+                victims = {(event.at_seconds, key) for key in event.facts["victims"]}
+            is_victim = event.code == "deleted" and (event.at_seconds, event.pod.key) in victims
             # `anyway` has the pods of preemptions that happen even without the drain.
             if is_victim or self.simulated.anyway.involves(event.pod):
                 yield None
@@ -445,7 +459,7 @@ class _DrainRunBuilder:
             detail = event.facts["sentence"]
         if event.code == "unschedulable":
             detail = str(event.facts["causes"])
-        return _MergeKey(event.at, event.code, detail)
+        return _MergeKey(event.at_seconds, event.code, detail)
 
     @staticmethod
     def _node_entry(node_event: NodeEvent) -> DrainEvent:
@@ -493,7 +507,12 @@ class _DrainRunBuilder:
             case "not-created" | "quota":
                 message = f"a new pod of {first.workload} is not created"
                 return DrainEvent(
-                    first.at, _TIMELINE_CODES[code], (), (), message, first.facts["sentence"]
+                    first.at_seconds,
+                    _TIMELINE_CODES[code],
+                    (),
+                    (),
+                    message,
+                    first.facts["sentence"],
                 )
             case "not-ready":
                 message = f"{names} on {join_names(nodes)}, not Ready"
@@ -505,7 +524,7 @@ class _DrainRunBuilder:
         if code == "deleted":
             stop_times = tuple(self.stop_time_by_uid.get(event.pod.uid) for event in events)
         return DrainEvent(
-            first.at,
+            first.at_seconds,
             _TIMELINE_CODES[code],
             pods,
             nodes,

@@ -22,7 +22,7 @@ def pending_rows(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[Row
     This is for an answer whose verdict is about something else, and so does not give that reason.
     """
     summary = why_pod_stays_pending(simulated.world, live)
-    yield Row(Label.WHY, f"{summary.symptom}: {summary.cause}", is_computed=True)
+    yield Row(Label.WHY, f"{summary.symptom}: {summary.cause}", is_from_simulation=True)
     yield from (row.as_detail() for row in summary.rows)
 
 
@@ -33,7 +33,7 @@ def refused_rows(refusals: Mapping[Owner, CreationRefusal]) -> Iterator[Row]:
     """
     owners_by_rule: dict[tuple[str, str], list[Owner]] = {}
     for owner, refusal in refusals.items():
-        rule = (refusal.code, refusal.about or refusal.name)
+        rule = (refusal.code, refusal.object_or_resource or refusal.object_name)
         owners_by_rule.setdefault(rule, []).append(owner)
     for owners in owners_by_rule.values():
         names = join_few_names(list(map(str, owners)))

@@ -52,7 +52,7 @@ class DrainOptions(Record):
     pod_selector: Selector = EVERYTHING
     skip_wait_seconds: int = 0
     """The value of --skip-wait-for-delete-timeout; 0 waits for every deleted pod."""
-    until_empty: bool = False
+    fails_on_new_pod: bool = False
     """Whether the drain fails if a new pod lands on the node, as on EKS. kubectl ignores that."""
 
     @property
@@ -70,7 +70,7 @@ class DrainOptions(Record):
         }
         return tuple(flag for flag, given in flags.items() if given)
 
-    def accepting(self, refusals: "Collection[BlockReason]") -> Self:
+    def with_flags_for(self, refusals: "Collection[BlockReason]") -> Self:
         """Return the options with which kubectl no longer refuses pods for these reasons."""
         return replace(
             self,
@@ -93,7 +93,7 @@ class BlockReason(enum.Enum):
     TERMINATING = "terminating"
     """The pod is deleted, but is not gone."""
     COMES_BACK = "comes-back"
-    """A new pod has landed on the cordoned node, which fails a drain with `until_empty`."""
+    """A new pod has landed on the cordoned node, which fails a drain with `fails_on_new_pod`."""
 
 
 NEEDED_OPTION: Final = {
@@ -110,7 +110,7 @@ class UnevictedPod(Record):
     """A pod that a drain could not remove, and the reason."""
 
     pod: LivePod
-    why: BlockReason
+    block_reason: BlockReason
     budgets: tuple[str, ...] = ()
     """The disruption budgets that have refused the eviction, as "namespace/name"."""
 
@@ -119,32 +119,32 @@ class DrainedNode(Record):
     """The result of draining one node."""
 
     node: str
-    began: Seconds
-    ended: Seconds
+    began_at: Seconds
+    ended_at: Seconds
     evicted: int
     """Number of pods that left the node."""
-    blocked: tuple[UnevictedPod, ...] = ()
+    blocked_pods: tuple[UnevictedPod, ...] = ()
     waits_forever: bool = False
     """Whether kubectl would retry forever, because the drain is stuck and has no timeout."""
     out_of_time: bool = False
     """Whether the timeout expired while pods were still stopping or starting."""
-    abandoned: tuple[LivePod, ...] = ()
+    abandoned_pods: tuple[LivePod, ...] = ()
     """Deleted pods that kubectl did not wait for, because of --skip-wait-for-delete-timeout."""
 
     @property
-    def drained(self) -> bool:
-        return not self.blocked
+    def is_drained(self) -> bool:
+        return not self.blocked_pods
 
     @property
-    def ending(self) -> str:
+    def outcome_code(self) -> str:
         """The outcome of the node's drain, as a code.
 
         It is "drained", "refused" (kubectl does not start the drain), "waits" (kubectl waits
         forever) or "not-drained" (kubectl times out).
         """
-        if self.drained:
+        if self.is_drained:
             return "drained"
-        if any(pod.why in NEEDED_OPTION for pod in self.blocked):
+        if any(pod.block_reason in NEEDED_OPTION for pod in self.blocked_pods):
             return "refused"
         return "waits" if self.waits_forever else "not-drained"
 
@@ -304,7 +304,7 @@ class _NodeDrain:
                 world.event_queue.add(now + CONFLICT_SECONDS, CLIENT, retry)
             case _:  # the pod's budget allows no eviction now
                 if leaving.refused is None:
-                    world.record("eviction-refused", live, budgets=eviction.budgets)
+                    world.record_event("eviction-refused", live, budgets=eviction.budgets)
                 leaving.refused = eviction
                 leaving.refused_at = now
                 # For a budget with a stale status, the client library first retries on its own.
@@ -388,23 +388,25 @@ class _NodeDrain:
         if self.for_ever:  # an endless drain counts as ended when the cluster stopped changing
             ended = max(self.began, min(ended, self._world.last_change))
         # After `give_up`, the drain was stuck for good, so more time would not have helped.
-        out_of_time = not self._gave_up and any(pod.why in _TEMPORARY_REASONS for pod in failed)
+        out_of_time = not self._gave_up and any(
+            pod.block_reason in _TEMPORARY_REASONS for pod in failed
+        )
         return DrainedNode(
             self.node,
             self.began,
             ended,
             evicted=len(self._leaving) - len(failed),
-            blocked=blocked,
+            blocked_pods=blocked,
             waits_forever=self.for_ever,
             out_of_time=out_of_time,
-            abandoned=tuple(self._abandoned),
+            abandoned_pods=tuple(self._abandoned),
         )
 
     def _returned_pods(self) -> tuple[UnevictedPod, ...]:
         """Return the pods that have landed on the node meanwhile, if they make the drain fail."""
         world = self._world
         options = self._options
-        if not options.until_empty:
+        if not options.fails_on_new_pod:
             return ()
         return tuple(
             UnevictedPod(live, BlockReason.COMES_BACK)

@@ -23,7 +23,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 def lost_claims(simulated: SimulatedMaintenance) -> tuple[str, ...]:
     """Return the claims whose data is on the local disks of nodes that an upgrade replaces."""
     plan = simulated.maintenance
-    if plan.replacement is None or plan.replacement.comes_back is NodeReturn.UNCORDONED:
+    if plan.replacement is None or plan.replacement.node_return is NodeReturn.UNCORDONED:
         return ()  # the nodes keep their disks
     snapshot = plan.snapshot
     claims: set[str] = set()

@@ -143,7 +143,9 @@ def already_failing_workloads(world: World) -> set[Owner]:
     def was_failing(owner: Owner) -> bool:
         pods = [live for live in initial.store.pods_of_workload(owner) if live.active]
         # A pod in `just_started` has only just started, so it is too early to say that it fails.
-        if any(not live.ready and live.key not in initial.unready.just_started for live in pods):
+        if any(
+            not live.ready and live.key not in initial.unready_pods.just_started for live in pods
+        ):
             return True
         workload = initial.store.workloads.get(owner)
         if workload is None or len(pods) >= workload.desired_pods:
@@ -155,8 +157,8 @@ def already_failing_workloads(world: World) -> set[Owner]:
 
 def is_bound_to_fail(world: World, live: LivePod) -> bool:
     """Return whether a new pod is of an unchanged revision that has long had no Ready pod."""
-    is_changed = world.store.workload_of(live) in world.subjects
-    return not is_changed and world.initial.unready.is_bound_to_fail(live, world.snapshot)
+    is_changed = world.store.workload_of(live) in world.target_workloads
+    return not is_changed and world.initial.unready_pods.is_bound_to_fail(live, world.snapshot)
 
 
 class Drain(Action):
@@ -180,7 +182,7 @@ class SettleNewPods(Action):
         simulation.run()
         world = simulation.world
         # If the snapshot is the result of an earlier simulation, the pods made there are new too.
-        has_simulated_pods = bool(world.initial.last_serial)
+        has_simulated_pods = bool(world.initial.last_uid_serial)
         pods = world.store.pods.values() if has_simulated_pods else world.store.pods.created()
         new_pods = (live for live in pods if live.uid.startswith(SIMULATED_UID_PREFIX))
         mark_unknown_scale_ups(world, new_pods)
@@ -189,10 +191,10 @@ class SettleNewPods(Action):
 class DrainEnd(Record):
     """How the action `Drain` has ended. `SimulatedMaintenance` explains the fields."""
 
-    drained: tuple[DrainedNode, ...]
+    node_drains: tuple[DrainedNode, ...]
     node_events: tuple[NodeEvent, ...]
     operators: Operators
-    unfinished: frozenset[Owner]
+    unfinished_workloads: frozenset[Owner]
     doubts: tuple[Doubt, ...]
 
 
@@ -201,9 +203,9 @@ class NodeEvent(Record):
 
     at: Seconds
     action: str
-    """One of "cordoned", "removed", "added", "uncordoned", or a drain's `DrainedNode.ending`."""
+    """One of "cordoned", "removed", "added", "uncordoned", or a drain's `DrainedNode.outcome_code`."""
     node: str
-    events: int
+    pod_events_before_count: int
     """Number of pod events that happened before this one."""
 
 
@@ -212,12 +214,12 @@ class SimulatedMaintenance(Record, dict=True):
 
     maintenance: Maintenance
     result: Result
-    drained: tuple[DrainedNode, ...]
+    node_drains: tuple[DrainedNode, ...]
     """The result of each node's drain, in the order in which the drains ended."""
     node_events: tuple[NodeEvent, ...]
     operators: Operators
     """The simulated operators of the drained pods, such as that of a database."""
-    unfinished: frozenset[Owner]
+    unfinished_workloads: frozenset[Owner]
     """The workloads of `Maintenance.applied_first` that lack a Ready pod when the drain begins."""
     doubts: tuple[Doubt, ...] = ()
     """The doubts about what was not read, and could stop the real drain."""
@@ -233,7 +235,13 @@ class SimulatedMaintenance(Record, dict=True):
         )
         set_aside_undecided(world)
         return cls(
-            plan, result, end.drained, end.node_events, end.operators, end.unfinished, end.doubts
+            plan,
+            result,
+            end.node_drains,
+            end.node_events,
+            end.operators,
+            end.unfinished_workloads,
+            end.doubts,
         )
 
     @property
@@ -255,9 +263,9 @@ class SimulatedMaintenance(Record, dict=True):
         return self.result.unrelated_preemptions
 
     @property
-    def own_events(self) -> Sequence[SimulationEvent]:
+    def events_caused_by_change(self) -> Sequence[SimulationEvent]:
         """The events of pods that would not happen without the drain."""
-        return self.result.own_events
+        return self.result.events_caused_by_change
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
@@ -283,22 +291,24 @@ class SimulatedMaintenance(Record, dict=True):
                 plan.replacement and effect.ends_with_fewer_pods
             )
 
-        return worst_first(replace(effect, is_routine=is_routine(effect)) for effect in effects)
+        return worst_first(
+            replace(effect, is_expected_by_operator=is_routine(effect)) for effect in effects
+        )
 
     @property
     def left_pending(self) -> list[LivePod]:
         """The pods that the drain has caused to be created, and that have no node at its end."""
-        waiting = (live for live in self.world.store.pods.unsettled() if not live.node)
+        waiting = (live for live in self.world.store.pods.unready_or_terminating() if not live.node)
         return [live for live in waiting if self.is_new(live) and not self.anyway.involves(live)]
 
     @property
     def awaited_pods(self) -> list[LivePod]:
         """The pods that were Pending before the drain, and for which a blocking budget waits."""
         waiting_budgets: set[str] = set()
-        for blocked in self.blocked:
-            if blocked.why is BlockReason.BUDGET:
+        for blocked in self.blocked_pods:
+            if blocked.block_reason is BlockReason.BUDGET:
                 key = blocked.budgets[0]
-                if not self.never_allows(key, blocked.pod):
+                if not self.budget_always_blocks(key, blocked.pod):
                     waiting_budgets.add(key)
         pods = (live for key in sorted(waiting_budgets) for live in covered_pods(self.world, key))
         return [live for live in pods if live.active and not (live.node or self.is_new(live))]
@@ -311,7 +321,7 @@ class SimulatedMaintenance(Record, dict=True):
 
         def comparable_result(simulated: SimulatedMaintenance) -> Hashable:
             owners = sorted(str(live.owner) for live in simulated.left_pending)
-            return tuple(node.drained for node in simulated.drained), tuple(owners)
+            return tuple(node.is_drained for node in simulated.node_drains), tuple(owners)
 
         def result_if_taken(node_names: frozenset[str]) -> Hashable:
             # Leave out the drained nodes. Any new pod could land on one just before its drain.
@@ -324,7 +334,9 @@ class SimulatedMaintenance(Record, dict=True):
     @property
     def broken_workloads(self) -> set[Owner]:
         """The drained workloads with a revision whose pods all fail, as new ones probably will."""
-        owners = filter(None, (owner for owner, _ in self.world.initial.unready.broken_revisions))
+        owners = filter(
+            None, (owner for owner, _ in self.world.initial.unready_pods.broken_revisions)
+        )
         return set(map(self.world.store.top_owner, owners)) & self.world.watched
 
     def workloads_needing_recovery(self, losing: Iterable[WorkloadReadiness]) -> list[str]:
@@ -337,25 +349,29 @@ class SimulatedMaintenance(Record, dict=True):
         return sorted(readiness.workload for readiness in losing if readiness.workload in names)
 
     @property
-    def stopped_at(self) -> str:
+    def stuck_node_name(self) -> str:
         """The name of the node whose failed drain ended the maintenance; empty if none did."""
         replacement = self.maintenance.replacement
         # Such an upgrade removes a node that it cannot drain, and goes on.
-        if replacement is not None and replacement.by_force:
+        if replacement is not None and replacement.replaces_by_force:
             return ""
-        return next((result.node for result in self.drained if not result.drained), "")
+        return next((result.node for result in self.node_drains if not result.is_drained), "")
 
     @property
-    def blocked(self) -> list[UnevictedPod]:
+    def blocked_pods(self) -> list[UnevictedPod]:
         """The pods that stay on the first node that cannot be drained, the decisive ones first."""
-        node = next((result for result in self.drained if not result.drained), None)
+        node = next((result for result in self.node_drains if not result.is_drained), None)
         if node is None:
             return []
         # If time runs out, the pods that are still stopping come first, because the others wait
         # for them. Otherwise they come last.
         if node.out_of_time:
-            return sorted(node.blocked, key=lambda pod: pod.why is not BlockReason.TERMINATING)
-        return sorted(node.blocked, key=lambda pod: pod.why is BlockReason.TERMINATING)
+            return sorted(
+                node.blocked_pods, key=lambda pod: pod.block_reason is not BlockReason.TERMINATING
+            )
+        return sorted(
+            node.blocked_pods, key=lambda pod: pod.block_reason is BlockReason.TERMINATING
+        )
 
     @property
     def may_have_no_blocker(self) -> bool:
@@ -365,21 +381,21 @@ class SimulatedMaintenance(Record, dict=True):
         may then only look as if it had room for them.
         """
         initial = self.world.initial
-        pods = [blocked.pod for blocked in self.blocked]
+        pods = [blocked.pod for blocked in self.blocked_pods]
         were_pending = all(
             initial.has_pod(live) and not initial.has_pod_on_node(live) for live in pods
         )
         return were_pending and bool(describe_unseen_pods(initial.snapshot))
 
     @property
-    def all_blocked(self) -> list[UnevictedPod]:
+    def all_blocked_pods(self) -> list[UnevictedPod]:
         """The pods that stay on any of the drained nodes."""
-        return [blocked for node in self.drained for blocked in node.blocked]
+        return [blocked for node in self.node_drains for blocked in node.blocked_pods]
 
-    def never_allows(self, key: str, blocked: LivePod) -> bool:
+    def budget_always_blocks(self, key: str, blocked: LivePod) -> bool:
         """Return whether the budget `key` keeps the pod `blocked` even if all pods are Ready."""
-        if self.operators.governs(key):
-            obstacle = self.operators.obstacle(key, blocked)
+        if self.operators.controls_budget(key):
+            obstacle = self.operators.eviction_hold(key, blocked)
             return obstacle is not None and obstacle.is_permanent
         budget = self.world.snapshot.all(PodDisruptionBudget)[key]
         return never_allows_eviction(budget.spec, budget.status.expected_pods)
@@ -387,7 +403,7 @@ class SimulatedMaintenance(Record, dict=True):
     def refusals(self, budget: str) -> dict[Owner, CreationRefusal]:
         """Return the workloads under a budget whose new pods are refused, with the reasons."""
         world = self.world
-        pods = world.initial.covered_pods(budget) if world.blocked.reasons else ()
+        pods = world.initial.pods_of_budget(budget) if world.blocked.reasons else ()
         owners = filter(None, set(map(world.store.workload_of, pods)))
         return {owner: why for owner in sorted(owners) if (why := world.refusal_of(owner))}
 
@@ -396,7 +412,7 @@ class SimulatedMaintenance(Record, dict=True):
 
     @property
     def succeeds(self) -> bool:
-        return self.world.settled and not self.stopped_at
+        return self.world.settled and not self.stuck_node_name
 
 
 class _Drainer:
@@ -411,7 +427,9 @@ class _Drainer:
         self.node_events: list[NodeEvent] = []
         self.unfinished = frozenset[Owner]()
         self._new_node_count = 0
-        self._models = iter(maintenance.replacement.models if maintenance.replacement else ())
+        self._models = iter(
+            maintenance.replacement.nodes_to_copy if maintenance.replacement else ()
+        )
         budget_index = self.world.budgets
         self._pods = self.world.store.pods.on_nodes(set(maintenance.nodes))
         # Evictions are decided by a budget's status, so bring that up to date first.
@@ -449,7 +467,7 @@ class _Drainer:
         snapshot = self.world.snapshot
         if message := describe_unseen_pods(snapshot):
             yield unseen_pods_doubt(message)
-        elif not snapshot.read(PodDisruptionBudget) and self._has_evicted_pods():
+        elif not snapshot.was_read(PodDisruptionBudget) and self._has_evicted_pods():
             yield unread_budgets_doubt(self.world)
 
     def _has_evicted_pods(self) -> bool:
@@ -477,23 +495,23 @@ class _Drainer:
             for _ in range(replacement.surge):
                 self._add_new_node()
             self._advance_clock(1)
-        for start in range(0, len(self._plan.nodes), replacement.at_once):
-            batch = self._plan.nodes[start : start + replacement.at_once]
+        for start in range(0, len(self._plan.nodes), replacement.parallel_drain_count):
+            batch = self._plan.nodes[start : start + replacement.parallel_drain_count]
             is_drained = self._run_kubectl([(name,) for name in batch])
             self._advance_clock(NODE_DOWNTIME_SECONDS)
-            if not is_drained and not replacement.by_force:
+            if not is_drained and not replacement.replaces_by_force:
                 return
             for name in batch:
                 self._bring_back(name, replacement)
             self._advance_clock(1)
             self._plan.on_progress("nodes", start + len(batch), len(self._plan.nodes))
         # With NEW_NAME, the new nodes replace the old ones. Otherwise they were only for the surge.
-        if replacement.comes_back is not NodeReturn.NEW_NAME and self._new_node_count:
+        if replacement.node_return is not NodeReturn.NEW_NAME and self._new_node_count:
             self._remove_surge_nodes()
 
     def _bring_back(self, name: str, replacement: NodeReplacement) -> None:
         """Uncordon a drained node, or replace it with a new one, as the strategy says."""
-        if replacement.comes_back is NodeReturn.UNCORDONED:
+        if replacement.node_return is NodeReturn.UNCORDONED:
             self._record("uncordoned", name)
             nodes.uncordon(
                 self.world, replacement.upgrade_node(self.world.cluster.nodes[name].node)
@@ -501,7 +519,7 @@ class _Drainer:
             return
         self._record("removed", name)
         nodes.remove(self.world, name)
-        if replacement.comes_back is NodeReturn.SAME_NAME:
+        if replacement.node_return is NodeReturn.SAME_NAME:
             self._add_node(name, like=name)
         else:
             self._add_new_node()
@@ -523,7 +541,7 @@ class _Drainer:
         """Return the old nodes' names, in the order in which new nodes are copied from them."""
         names = self._plan.nodes
         old = self._plan.snapshot.all(Node)
-        if self._plan.replacement is None or not self._plan.replacement.by_zone:
+        if self._plan.replacement is None or not self._plan.replacement.surges_evenly_by_zone:
             return names
         # The first node of each zone comes before all other nodes.
         first_by_zone: dict[str | None, str] = {}
@@ -542,7 +560,7 @@ class _Drainer:
             self._add_node(f"new-{self._new_node_count}", like)
 
     def _add_node(self, name: str, like: str) -> None:
-        """Add an upgraded node that copies the next of `models`, or else the old node `like`."""
+        """Add an upgraded node that copies the next of `nodes_to_copy`, or else the old node `like`."""
         self._record("added", name)
         old = self._plan.snapshot.all(Node)[like]
         replacement = self._plan.replacement or NodeReplacement()
@@ -580,17 +598,17 @@ class _Drainer:
                     kubectl.give_up()
         results = [result for kubectl in running for result in kubectl.results]
         for result in results:
-            self._record(result.ending, result.node, result.ended)
+            self._record(result.outcome_code, result.node, result.ended_at)
         self.drained += results
-        return all(result.drained for result in results)
+        return all(result.is_drained for result in results)
 
     def _advance_clock(self, seconds: int) -> None:
         """Run the simulation for this many seconds.
 
-        If `Timing.still_seconds` is set, run until the cluster is idle instead. That setting is
+        If `Timing.idle_limit_seconds` is set, run until the cluster is idle instead. That setting is
         used to reproduce recordings of real clusters.
         """
-        if self._plan.timing.still_seconds is not None:
+        if self._plan.timing.idle_limit_seconds is not None:
             self.simulation.run()
             self.simulation.wait()
             return

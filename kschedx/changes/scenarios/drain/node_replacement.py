@@ -30,28 +30,28 @@ class NodeReplacement(Record):
 
     surge: int = 0
     """Number of new nodes that are added before the first old node is drained."""
-    at_once: int = 1
+    parallel_drain_count: int = 1
     """Number of nodes that are drained at the same time."""
     cordon_first: bool = False
     """Whether all old nodes are cordoned before the first one is drained."""
-    comes_back: NodeReturn = NodeReturn.UNCORDONED
+    node_return: NodeReturn = NodeReturn.UNCORDONED
     """What takes the place of each node after its drain."""
-    by_force: bool = False
+    replaces_by_force: bool = False
     """Whether a node is replaced even if its drain does not finish in time."""
-    allocatable: tuple[tuple[str, int], ...] = ()
+    allocatable_changes: tuple[tuple[str, int], ...] = ()
     """The amount by which an upgrade changes each allocatable resource of a node."""
-    by_zone: bool = False
+    surges_evenly_by_zone: bool = False
     """Whether every zone gets one new node before any zone gets a second."""
-    any_order: bool = False
+    has_random_order: bool = False
     """Whether the managed service that does the upgrade takes the nodes in random order."""
-    any_zone: bool = False
+    surges_in_any_zone: bool = False
     """Whether the surge nodes may come in any zone of the pool."""
-    models: tuple[Node, ...] = ()
+    nodes_to_copy: tuple[Node, ...] = ()
     """The nodes that the new nodes are copies of, in order. Further ones copy the old nodes."""
 
     def upgrade_node(self, node: Node) -> Node:
         """Return the node with the allocatable resources that it has after the upgrade."""
-        for resource, delta in self.allocatable:
+        for resource, delta in self.allocatable_changes:
             before = scheduler_amount(resource, node.status.allocatable.get(resource, "0"))
             node = node.with_allocatable(resource, format_exact(resource, max(before + delta, 0)))
         return node

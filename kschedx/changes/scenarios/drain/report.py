@@ -37,7 +37,7 @@ class DrainOutcome(StrEnum):
     COMPLETES = "completes"
 
     @property
-    def finding(self) -> bool:
+    def is_problem(self) -> bool:
         """Whether the outcome is a problem: the drain gets stuck, or may get stuck."""
         return self in (DrainOutcome.STUCK, DrainOutcome.AT_RISK)
 
@@ -207,7 +207,7 @@ def _readiness_from_outcome(outcome: Outcome) -> WorkloadReadiness:
     stop = outcome.stop  # what keeps the workload from getting all its pods, if anything does
     reason = ""
     is_refused = stop is not None and stop.code is StopCode.REFUSED
-    if stop is not None and outcome.pending:
+    if stop is not None and outcome.pending_replacements:
         reason = stop.reason
     elif stop is not None and is_refused:
         reason = f"its new pods are refused: {stop.reason}"
@@ -218,7 +218,7 @@ def _readiness_from_outcome(outcome: Outcome) -> WorkloadReadiness:
         outcome.ready_before,
         outcome.lowest_ready,
         outcome.ready_after,
-        outcome.pending,
+        outcome.pending_replacements,
         outcome.not_checked or reason,
         not outcome.not_checked,
         is_refused,

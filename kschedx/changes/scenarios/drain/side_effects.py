@@ -39,7 +39,7 @@ def remaining_pods(simulated: SimulatedMaintenance) -> Iterator[tuple[RiskSubjec
         subject = RiskSubject.of(Aspect.RETURNING_PODS, *workloads)
         yield subject, f"{name_pods(returning, world)} {verb} on a cordoned node"
     # With --skip-wait-for-delete-timeout, kubectl does not wait until these pods are gone.
-    abandoned = [live for node in simulated.drained for live in node.abandoned]
+    abandoned = [live for node in simulated.node_drains for live in node.abandoned_pods]
     if abandoned:
         subject = RiskSubject.of(Aspect.ABANDONED_PODS, *(live.key for live in abandoned))
         yield subject, f"{name_pods(abandoned, world)} may still run after the drain"
@@ -54,7 +54,7 @@ def _returning_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
     bound_pods = []
     for position, event in enumerate(simulated.world.events):
         # A node event's `events` is the number of pod events that happened before it.
-        while later_events and later_events[0].events <= position:
+        while later_events and later_events[0].pod_events_before_count <= position:
             node_event = later_events.pop(0)
             if node_event.action == "cordoned":
                 cordoned.add(node_event.node)
@@ -67,7 +67,7 @@ def _returning_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
 
 
 def _is_blocked_by_returning_pod(simulated: SimulatedMaintenance) -> bool:
-    return any(blocked.why is BlockReason.COMES_BACK for blocked in simulated.blocked)
+    return any(blocked.block_reason is BlockReason.COMES_BACK for blocked in simulated.blocked_pods)
 
 
 def _tolerates_cordon(live: LivePod) -> bool:
@@ -97,7 +97,7 @@ def _describe_operator_actions(simulated: SimulatedMaintenance) -> str:
     text = str(actions[0])
     if len(actions) > 1:
         text += f", and {format_count(len(actions) - 1, 'more such step')}"
-    if simulated.stopped_at:
+    if simulated.stuck_node_name:
         text = f"even this attempt has an effect: {text}"
     return text
 
@@ -116,7 +116,7 @@ def _workloads_of_unknown_operators(simulated: SimulatedMaintenance) -> list[str
 
 def describe_who_may_unblock(simulated: SimulatedMaintenance) -> str:
     """Return a clause on who may still let a drain's blocked pods go; empty if nobody may."""
-    blocked_pods = simulated.blocked
+    blocked_pods = simulated.blocked_pods
     if not blocked_pods:
         return ""
     operators = simulated.operators
@@ -158,7 +158,7 @@ def doubts_of_any_drain(simulated: SimulatedMaintenance, run: DrainRun) -> Itera
     if not is_upgrade or _is_blocked_by_returning_pod(simulated):
         return
     pods = _returning_pods(simulated)
-    if not pods and plan.options.until_empty:
+    if not pods and plan.options.fails_on_new_pod:
         # This service, like EKS, fails if a new pod lands on the drained node. That has not
         # happened in the simulation, but the real scheduler may choose another node.
         pods = _deleted_pods_that_could_return(simulated)
@@ -215,7 +215,7 @@ def _bypassed_budgets(simulated: SimulatedMaintenance) -> Iterator[str]:
         if not is_in_phase_pending(world, live):
             continue
         for budget_key in world.budgets.covering(live.pod):
-            if simulated.never_allows(budget_key, live):
+            if simulated.budget_always_blocks(budget_key, live):
                 yield budget_key
 
 
@@ -228,7 +228,7 @@ def _pods_needing_their_zone(simulated: SimulatedMaintenance) -> list[LivePod]:
         return []
     # An upgrade without a timeout is taken to be manual, so no service picks the zone.
     is_manual = not plan.options.timeout_seconds
-    if not (strategy.any_zone or is_manual):
+    if not (strategy.surges_in_any_zone or is_manual):
         return []
     zones = {nodes[name].labels.get(ZONE) for name in plan.nodes}
     return zonal_pods(simulated) if len(zones) > 1 else []

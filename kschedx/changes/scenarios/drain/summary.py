@@ -63,8 +63,8 @@ class DrainSummarizer(Record, dict=True):
         run = self.run
         if self.outcome is DrainOutcome.NOT_CHECKED:
             summary = self.explain_not_checked()
-        # A `finding` is an outcome in which the drain gets stuck, or may get stuck.
-        elif self.blockers and self.outcome.finding:
+        # A `is_problem` is an outcome in which the drain gets stuck, or may get stuck.
+        elif self.blockers and self.outcome.is_problem:
             summary = self._explain_stuck_drain(self.blockers)
         elif self.outcome is DrainOutcome.BY_FORCE:
             summary = self._explain_forced_upgrade()
@@ -96,13 +96,13 @@ class DrainSummarizer(Record, dict=True):
         if not world.settled:
             return DrainSummary.of(ENDLESS_SUMMARY)
         missing_pods_clause = describe_unseen_pods(world.snapshot)
-        if missing_pods_clause and (simulated.may_have_no_blocker or not simulated.stopped_at):
+        if missing_pods_clause and (simulated.may_have_no_blocker or not simulated.stuck_node_name):
             return DrainSummary(
                 missing_pods_clause, (SAVE_ALL_PODS,), unknown=Uncertainty.UNREAD_PODS.of()
             )
-        if simulated.stopped_at:
+        if simulated.stuck_node_name:
             # The drain stops only because a budget waits for pods that kschedx cannot simulate.
-            budget_key = simulated.blocked[0].budgets[0]
+            budget_key = simulated.blocked_pods[0].budgets[0]
             why = Row(
                 Label.WHY,
                 f"until they are Ready, it keeps {name_staying_pods(simulated)} "
@@ -157,8 +157,8 @@ class DrainSummarizer(Record, dict=True):
             yield f"It evicts {pods}."
         elif evicted_count:
             yield f"It evicts {pods}, and no workload ends with fewer Ready pods."
-        # `abandoned` pods are terminating ones that kubectl does not wait for.
-        elif not any(node.abandoned for node in self.simulated.drained):
+        # `abandoned_pods` pods are terminating ones that kubectl does not wait for.
+        elif not any(node.abandoned_pods for node in self.simulated.node_drains):
             yield "There is no pod to evict."
 
         if budgets := [use.budget for use in run.budgets]:
@@ -167,10 +167,10 @@ class DrainSummarizer(Record, dict=True):
 
     def _explain_stuck_drain(self, blockers: Blockers) -> DrainSummary:
         """Explain a drain that gets stuck, or may get stuck."""
-        stuck = blockers.stuck
+        stuck = blockers.stuck_run
         if blockers.has_budget_behind_options:
             # An option such as --force is easy to add, so the budget is reported as the cause.
-            summary = blocked_summary(blockers.with_options, certain=True)
+            summary = blocked_summary(blockers.run_with_options, certain=True)
             option_rows = [
                 Row(Label.THEN, f"the command also needs {option}")
                 for option in needed_options(stuck)
@@ -179,8 +179,8 @@ class DrainSummarizer(Record, dict=True):
         else:
             summary = blocked_summary(stuck, certain=self.outcome is DrainOutcome.STUCK)
         outlook = [self._describe_ending()]
-        # `unblocked` is a run without the blocking budgets, if that succeeds.
-        if blockers.unblocked is not None:
+        # `run_without_budgets` is a run without the blocking budgets, if that succeeds.
+        if blockers.run_without_budgets is not None:
             outlook.append(f"Nothing else blocks the {len(stuck.maintenance.nodes)} nodes.")
         elif self._all_evicted_pods_find_nodes:
             outlook.append("The pods that it does evict all find a node.")
@@ -196,7 +196,7 @@ class DrainSummarizer(Record, dict=True):
         if not any(node.left for node in self.run.nodes):
             return False
         return not any(
-            outcome.pending or outcome.not_checked or outcome.workload.kind == BARE_POD
+            outcome.pending_replacements or outcome.not_checked or outcome.workload.kind == BARE_POD
             for outcome in self.end_state.workloads
         )
 
@@ -204,31 +204,34 @@ class DrainSummarizer(Record, dict=True):
         """Return a sentence on what the stuck command does in the end: refuse, wait or give up."""
         simulated = self.simulated
         plan = self.simulated.maintenance
-        stuck_node = next(node for node in simulated.drained if not node.drained)
+        stuck_node = next(node for node in simulated.node_drains if not node.is_drained)
         at_node = f" at {stuck_node.node}" if len(plan.nodes) > 1 else ""
         timeout = plan.options.timeout_seconds
-        if stuck_node.ending == "refused":
+        if stuck_node.outcome_code == "refused":
             return (
                 f"As it is, the command evicts nothing from {stuck_node.node}, "
                 "and leaves it cordoned."
             )
-        if stuck_node.ending == "waits":
-            has_terminating_pod = any(blocked.pod.terminating for blocked in simulated.blocked)
+        if stuck_node.outcome_code == "waits":
+            has_terminating_pod = any(blocked.pod.terminating for blocked in simulated.blocked_pods)
             if has_terminating_pod or side_effects.describe_who_may_unblock(simulated):
                 return f"The {self._noun} waits{at_node} until that changes."
             return f"The {self._noun} waits{at_node} forever."
         # The eviction of a pod with several budgets gives an error that kubectl does not retry.
         is_upgrade_with_timeout = plan.replacement is not None and timeout
-        if simulated.blocked[0].why is BlockReason.SEVERAL_BUDGETS and not is_upgrade_with_timeout:
+        if (
+            simulated.blocked_pods[0].block_reason is BlockReason.SEVERAL_BUDGETS
+            and not is_upgrade_with_timeout
+        ):
             return f"The {self._noun} fails{at_node}, and does not try again."
         return f"After {format_duration(timeout)}, the {self._noun} gives up{at_node}."
 
     def _other_budget_rows(self, blockers: Blockers) -> Iterator[Row]:
         """Yield a row on the blocking budgets other than those of the first blocked pod."""
         already_named: set[str] = set()
-        for simulated in (blockers.stuck, blockers.with_options):
-            if simulated.blocked:
-                already_named.update(simulated.blocked[0].budgets)
+        for simulated in (blockers.stuck_run, blockers.run_with_options):
+            if simulated.blocked_pods:
+                already_named.update(simulated.blocked_pods[0].budgets)
         other_budgets = sorted(blockers.pod_by_budget.keys() - already_named)
         if not other_budgets:
             return
@@ -246,7 +249,7 @@ class DrainSummarizer(Record, dict=True):
         blockers = self.blockers
         undrained = [node.node for node in self.run.nodes if not node.drained]
         is_unsure = self._may_drain_without_force()
-        stuck = blocked_summary(blockers.stuck if blockers else simulated)
+        stuck = blocked_summary(blockers.stuck_run if blockers else simulated)
         verb = "may get stuck" if is_unsure else "gets stuck"
         why = Row(Label.WHY, f"the drain of {undrained[0]} {verb}{stuck.cause_suffix}")
         nodes = undrained[0] if len(undrained) == 1 else f"{len(undrained)} nodes"
@@ -270,10 +273,10 @@ class DrainSummarizer(Record, dict=True):
         simulated = self.simulated
         # Without --stop-seconds, a simulated pod takes its whole grace period to stop.
         assumes_slow_stops = simulated.maintenance.timing.stop_seconds is None
-        for node in simulated.drained:
+        for node in simulated.node_drains:
             if node.out_of_time and assumes_slow_stops:
                 continue
-            for blocked in node.blocked:
+            for blocked in node.blocked_pods:
                 if not any(
                     simulated.operators.describe_possible_release(key, blocked.pod)
                     for key in blocked.budgets
@@ -287,11 +290,12 @@ class DrainSummarizer(Record, dict=True):
         """Yield each harm of the drain that is not a loss of Ready pods, with a clause on it."""
         # `run` ends with a stuck drain, while `effects` include the rest of a script. There, an
         # uncordon may give the pod a node again.
-        unplaced = {effect.owner for effect in self.run.end_state.effects if effect.unplaced}
+        unplaced = {effect.owner for effect in self.run.end_state.effects if effect.unplaced_count}
         reported_or_placed = {
             str(effect.workload)
             for effect in self.effects
-            if effect.ends_with_fewer_pods or (effect.owner in unplaced and not effect.unplaced)
+            if effect.ends_with_fewer_pods
+            or (effect.owner in unplaced and not effect.unplaced_count)
         }
         with_pending_pods = (w.workload for w in self.run.workloads if w.pending)
         unreported = [name for name in with_pending_pods if name not in reported_or_placed]
@@ -330,7 +334,7 @@ class DrainSummarizer(Record, dict=True):
         return {
             effect: str(storage_cluster_by_workload.get(effect.owner))
             for effect in self.effects
-            if effect.is_routine
+            if effect.is_expected_by_operator
         }
 
     def _harm_rows(self) -> Iterator[Row]:
@@ -361,7 +365,7 @@ class DrainSummarizer(Record, dict=True):
             yield Row(Label.AUTOSCALER, f"adds {format_count(len(added), 'node')} for the new pods")
 
         completes = self.run.outcome is DrainOutcome.COMPLETES
-        if completes and not self.outcome.finding:
+        if completes and not self.outcome.is_problem:
             yield from side_effects.doubts_of_complete_drain(simulated, self.run)
             yield from long_grace_period_rows(simulated, self.run)
         webhooks, pods = name_webhooks_and_pods(world)

@@ -48,9 +48,9 @@ _ORDER_RISK: Final = "the service takes the nodes in random order: in another, i
 class DecidingRuns(Record):
     """The runs of a drain on which the answer is based."""
 
-    worst: SimulatedMaintenance
+    worst_run: SimulatedMaintenance
     """The run that the answer describes. It succeeds only if all simulated variants do."""
-    best: SimulatedMaintenance | None = None
+    best_run: SimulatedMaintenance | None = None
     """A run that succeeds although `worst` fails; None if there is none."""
     depends_on: tuple[str, ...] = ()
     """Clauses for the user on what decides between `worst` and `best`.
@@ -106,7 +106,7 @@ def _compare_with_best_case(
 ) -> DecidingRuns:
     """Choose the runs to report, given a run and the same run without pessimistic assumptions."""
     # There was no assumption to drop, or even the best case runs into the timeout.
-    if best is worst or any(node.out_of_time for node in best.drained):
+    if best is worst or any(node.out_of_time for node in best.node_drains):
         return DecidingRuns(worst)
     if best.succeeds:
         needs_recovery = best.maintenance.recovery is not worst.maintenance.recovery
@@ -118,7 +118,7 @@ def _compare_with_best_case(
 
 def _budgets_of_first_blocked_pod(run: SimulatedMaintenance) -> tuple[str, ...] | None:
     """Return the keys of the budgets that keep the first blocked pod; None if no pod is blocked."""
-    blocked_pods = run.blocked
+    blocked_pods = run.blocked_pods
     return blocked_pods[0].budgets if blocked_pods else None
 
 
@@ -129,30 +129,34 @@ def with_tested_timeout(run: SimulatedMaintenance) -> SimulatedMaintenance:
     timeout. If the same budget still blocks that node, the node is no longer marked `out_of_time`.
     """
     times_out_at_budget = any(
-        node.out_of_time and any(blocked.budgets for blocked in node.blocked)
-        for node in run.drained
+        node.out_of_time and any(blocked.budgets for blocked in node.blocked_pods)
+        for node in run.node_drains
     )
     if not times_out_at_budget:
         return run
     plan = run.maintenance
     untimed_plan = replace(plan, options=replace(plan.options, timeout_seconds=0))
     if plan.replacement is not None:
-        untimed_plan = replace(untimed_plan, replacement=replace(plan.replacement, by_force=False))
+        untimed_plan = replace(
+            untimed_plan, replacement=replace(plan.replacement, replaces_by_force=False)
+        )
     untimed_run = untimed_plan.simulate(run.choices.repeat())
-    still_stuck = {node.node: node for node in untimed_run.drained if not node.drained}
+    still_stuck = {node.node: node for node in untimed_run.node_drains if not node.is_drained}
 
     def correct_blame(node: DrainedNode) -> DrainedNode:
         if not node.out_of_time or node.node not in still_stuck:
             return node
-        permanent_budgets = {blocked.budgets for blocked in still_stuck[node.node].blocked}
+        permanent_budgets = {blocked.budgets for blocked in still_stuck[node.node].blocked_pods}
         still_blocked = tuple(
             blocked
-            for blocked in node.blocked
+            for blocked in node.blocked_pods
             if blocked.budgets and blocked.budgets in permanent_budgets
         )
-        return replace(node, blocked=still_blocked, out_of_time=False) if still_blocked else node
+        return (
+            replace(node, blocked_pods=still_blocked, out_of_time=False) if still_blocked else node
+        )
 
-    return replace(run, drained=tuple(map(correct_blame, run.drained)))
+    return replace(run, node_drains=tuple(map(correct_blame, run.node_drains)))
 
 
 def _simulate_best_case(run: SimulatedMaintenance) -> SimulatedMaintenance:
@@ -173,7 +177,7 @@ def with_quick_stops(run: SimulatedMaintenance) -> Maintenance | None:
     Return None if no node timed out, or if the user has said how long pods take to stop.
     """
     plan = run.maintenance
-    if plan.timing.stop_seconds is None and any(node.out_of_time for node in run.drained):
+    if plan.timing.stop_seconds is None and any(node.out_of_time for node in run.node_drains):
         return replace(plan, timing=replace(plan.timing, stop_seconds=_QUICK_STOP_SECONDS))
     return None
 
@@ -183,9 +187,11 @@ def with_needed_options(run: SimulatedMaintenance) -> SimulatedMaintenance:
 
     Return `run` itself if kubectl does not refuse a node for lack of an option.
     """
-    while run.blocked and run.blocked[0].why in NEEDED_OPTION:
+    while run.blocked_pods and run.blocked_pods[0].block_reason in NEEDED_OPTION:
         plan = run.maintenance
-        options = plan.options.accepting({blocked.why for blocked in run.all_blocked})
+        options = plan.options.with_flags_for(
+            {blocked.block_reason for blocked in run.all_blocked_pods}
+        )
         if options == plan.options:
             # --ignore-daemonsets does not help if the pod's DaemonSet is gone. That needs --force.
             break
@@ -196,14 +202,14 @@ def with_needed_options(run: SimulatedMaintenance) -> SimulatedMaintenance:
 def without_force(run: SimulatedMaintenance) -> SimulatedMaintenance:
     """Simulate an upgrade again, so that it stops at the first node that it cannot drain."""
     assert run.maintenance.replacement is not None
-    strategy = replace(run.maintenance.replacement, by_force=False)
+    strategy = replace(run.maintenance.replacement, replaces_by_force=False)
     plan = replace(run.maintenance, replacement=strategy)
     return with_tested_timeout(plan.simulate(run.choices.repeat()))
 
 
 def _other_surge_zones(plan: Maintenance) -> Iterator[tuple[Maintenance, str]]:
     """Yield the plan with its surge nodes in each other zone, and a clause on that risk."""
-    if plan.replacement is None or not plan.replacement.any_zone:
+    if plan.replacement is None or not plan.replacement.surges_in_any_zone:
         return
     nodes = plan.snapshot.all(Node)
     first_node_by_zone: dict[str, Node] = {}
@@ -211,7 +217,7 @@ def _other_surge_zones(plan: Maintenance) -> Iterator[tuple[Maintenance, str]]:
         first_node_by_zone.setdefault(nodes[name].labels.get(ZONE, ""), nodes[name])
     # The plan itself copies the first node, so the first zone has been tried.
     for node in list(first_node_by_zone.values())[1:_MAX_VARIANTS]:
-        strategy = replace(plan.replacement, models=(node,) * plan.replacement.surge)
+        strategy = replace(plan.replacement, nodes_to_copy=(node,) * plan.replacement.surge)
         yield replace(plan, replacement=strategy), _ZONE_RISK
 
 
@@ -222,7 +228,7 @@ def _other_node_orders(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance,
     only switch over to a replica that has moved to a new node already.
     """
     plan = run.maintenance
-    if plan.replacement is None or not plan.replacement.any_order:
+    if plan.replacement is None or not plan.replacement.has_random_order:
         return
     primary_nodes = [name for name in plan.nodes if name in run.operators.primary_nodes]
     orders: list[tuple[str, ...]] = []
@@ -253,9 +259,9 @@ def _without_assumed_obstacle(stuck: SimulatedMaintenance) -> Maintenance | None
     plan = stuck.maintenance
     if quick_plan := with_quick_stops(stuck):
         return quick_plan
-    if any(blocked.why is BlockReason.COMES_BACK for blocked in stuck.blocked):
+    if any(blocked.block_reason is BlockReason.COMES_BACK for blocked in stuck.blocked_pods):
         # The real scheduler may not put the new pod on the drained node.
-        return replace(plan, options=replace(plan.options, until_empty=False))
+        return replace(plan, options=replace(plan.options, fails_on_new_pod=False))
     if plan.recovery is Recovery.NONE and _waits_for_recovery(stuck):
         return replace(plan, recovery=Recovery.FULL)
     return _without_liftable_budgets(stuck)
@@ -266,7 +272,7 @@ def _without_liftable_budgets(stuck: SimulatedMaintenance) -> Maintenance | None
     plan = stuck.maintenance
     operators = stuck.operators
     keys: set[str] = set()
-    for blocked in stuck.blocked:
+    for blocked in stuck.blocked_pods:
         keys.update(
             key for key in blocked.budgets if operators.describe_possible_release(key, blocked.pod)
         )
@@ -275,7 +281,7 @@ def _without_liftable_budgets(stuck: SimulatedMaintenance) -> Maintenance | None
     # An operator would replace one budget that it governs with another, so remove them all.
     for managed in set(filter(None, map(operators.writer_of, keys))):
         operator_keys = map(key_of, operators.budgets_of(managed))
-        keys.update(key for key in operator_keys if operators.governs(key))
+        keys.update(key for key in operator_keys if operators.controls_budget(key))
     budgets = plan.snapshot.all(PodDisruptionBudget)
     keys.update(key for key in budgets if operators.unknown_owner(key))
     return without_budgets(plan, keys)
@@ -283,7 +289,7 @@ def _without_liftable_budgets(stuck: SimulatedMaintenance) -> Maintenance | None
 
 def _waits_for_recovery(stuck: SimulatedMaintenance) -> bool:
     """Whether a blocking budget covers a pod that is only assumed to stay not Ready."""
-    for blocked in stuck.blocked:
+    for blocked in stuck.blocked_pods:
         for key in blocked.budgets:
             if any(_may_become_ready(live, stuck) for live in covered_pods(stuck.world, key)):
                 return True
@@ -292,7 +298,7 @@ def _waits_for_recovery(stuck: SimulatedMaintenance) -> bool:
 
 def _may_become_ready(live: LivePod, run: SimulatedMaintenance) -> bool:
     """Whether a running pod is not Ready, but too new for anybody to know that it will fail."""
-    unready = run.world.initial.unready
+    unready = run.world.initial.unready_pods
     if live.pod.status.phase != "Running" or live.ready:
         return False
     if unready.is_bound_to_fail(live, run.world.snapshot):
@@ -304,16 +310,16 @@ def may_all_budgets_be_lifted(stuck: SimulatedMaintenance) -> bool:
     """Whether operators may still lift the budgets of all pods that block the drain."""
     may_lift = stuck.operators.describe_possible_release
     return all(
-        any(may_lift(key, blocked.pod) for key in blocked.budgets) for blocked in stuck.blocked
+        any(may_lift(key, blocked.pod) for key in blocked.budgets) for blocked in stuck.blocked_pods
     )
 
 
 def stays_despite_room(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> bool:
     """Whether the pod stays on its node however much room the other nodes have."""
-    if blocked.why is not BlockReason.BUDGET:
+    if blocked.block_reason is not BlockReason.BUDGET:
         # Room does not help a pod that has several budgets, or a budget that cannot be counted.
-        return bool(blocked.budgets) or blocked.why is BlockReason.COMES_BACK
-    return not blocked.pod.ready or simulated.never_allows(blocked.budgets[0], blocked.pod)
+        return bool(blocked.budgets) or blocked.block_reason is BlockReason.COMES_BACK
+    return not blocked.pod.ready or simulated.budget_always_blocks(blocked.budgets[0], blocked.pod)
 
 
 def without_budgets(plan: Maintenance, keys: Iterable[str]) -> Maintenance:
@@ -327,13 +333,13 @@ def without_budgets(plan: Maintenance, keys: Iterable[str]) -> Maintenance:
 class Blockers(Record):
     """Everything that stops a drain, also on nodes that the stuck drain never reaches."""
 
-    stuck: SimulatedMaintenance
+    stuck_run: SimulatedMaintenance
     """The drain as the user has asked for it."""
-    with_options: SimulatedMaintenance
+    run_with_options: SimulatedMaintenance
     """The same drain with the options that kubectl asks for; `stuck` if none is missing."""
     pod_by_budget: Mapping[str, UnevictedPod]
     """One blocked pod for each budget that stops the drain, by the budget's "namespace/name"."""
-    unblocked: SimulatedMaintenance | None
+    run_without_budgets: SimulatedMaintenance | None
     """The same drain without those budgets, which succeeds.
 
     None if anything else stops it, such as a missing option, or if it is of a single node.
@@ -342,10 +348,10 @@ class Blockers(Record):
     @property
     def has_budget_behind_options(self) -> bool:
         """Whether kubectl lacks an option, and a budget would stop the drain even with it."""
-        run = self.with_options
-        if run is self.stuck or not _budgets_of_first_blocked_pod(run):
+        run = self.run_with_options
+        if run is self.stuck_run or not _budgets_of_first_blocked_pod(run):
             return False
-        return describe_drain(run).outcome.finding
+        return describe_drain(run).outcome.is_problem
 
 
 def find_blockers(first: SimulatedMaintenance) -> Blockers:
@@ -384,10 +390,10 @@ def find_blockers(first: SimulatedMaintenance) -> Blockers:
 
 def _blocking_budgets(run: SimulatedMaintenance) -> Iterator[tuple[str, UnevictedPod]]:
     """Yield (budget key, blocked pod) for the nodes that did not merely run out of time."""
-    for node in run.drained:
+    for node in run.node_drains:
         if node.out_of_time:
             continue
-        for blocked in node.blocked:
+        for blocked in node.blocked_pods:
             for key in blocked.budgets:
                 yield key, blocked
 
@@ -400,16 +406,16 @@ def _budgets_that_never_allow_eviction(
     plan = stuck.maintenance
     nodes = set(plan.nodes)
     for key in sorted(world.initial.snapshot.all(PodDisruptionBudget)):
-        if not world.initial.covered_keys(key):
+        if not world.initial.pod_keys_of_budget(key):
             continue
         pods_to_evict = (
             live
-            for live in world.initial.covered_pods(key)
+            for live in world.initial.pods_of_budget(key)
             if live.node in nodes and live.ready and not is_skipped(world, live, plan.options)
         )
         example = next(pods_to_evict, None)
         budget = world.snapshot.all(PodDisruptionBudget)[key]
         # A budget that an operator has lifted in the simulation has no selector.
         is_in_force = budget.status.expected_pods and budget.spec.selector is not None
-        if example is not None and is_in_force and stuck.never_allows(key, example):
+        if example is not None and is_in_force and stuck.budget_always_blocks(key, example):
             yield key, UnevictedPod(example, BlockReason.BUDGET, (key,))

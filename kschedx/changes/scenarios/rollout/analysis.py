@@ -69,16 +69,16 @@ if TYPE_CHECKING:
 class RolloutAnalysis(Record, dict=True):
     """The analysis of one workload's rollout, which may be one step of a larger change."""
 
-    worst: SimulatedRollout
+    worst_run: SimulatedRollout
     """A run that gets stuck, if there is one; otherwise a run that succeeds."""
-    best: SimulatedRollout
+    best_run: SimulatedRollout
     """A run that succeeds, if there is one; otherwise a run that gets stuck."""
     after_wait: SimulatedRollout
     """The worst run if every wait of the controller, such as for a hook, ends at once.
 
     In `worst`, such a wait never ends.
     """
-    new_pod: NewPod | None = None
+    blocking_new_pod: NewPod | None = None
     """The hypothetical new pod that blocks the rollout in `worst`; None if there is none."""
     arrivals: ArrivalSearch | None = None
     """The search for a newly created pod that would block the rollout; None if not searched."""
@@ -90,7 +90,7 @@ class RolloutAnalysis(Record, dict=True):
     @classmethod
     def of_run(cls, run: SimulatedRollout) -> Self:
         """Analyse a single run without any further simulation, as is enough to test a fix."""
-        return cls(worst=run, best=run, after_wait=run)
+        return cls(worst_run=run, best_run=run, after_wait=run)
 
     @classmethod
     def of(
@@ -129,10 +129,10 @@ class RolloutAnalysis(Record, dict=True):
             candidates = extra_pods(rollout.control_plane, rollout.snapshot)
             arrivals, new_pod, worst = search_blocking_pod(worst, candidates)
         return cls(
-            worst=worst.with_permanent_wait(),
-            best=best,
+            worst_run=worst.with_permanent_wait(),
+            best_run=best,
             after_wait=worst,
-            new_pod=new_pod,
+            blocking_new_pod=new_pod,
             arrivals=arrivals,
             replicas_drop=dip is not None,
             tests_blame=True,
@@ -143,58 +143,58 @@ class RolloutAnalysis(Record, dict=True):
         """The analysis of why a new pod stays Pending; None if no new pod does."""
         from kschedx.diagnosis.investigation import investigate
 
-        live = self.worst.stuck_pod
-        if live is None or live.node or live not in self.worst.new_pods:
+        live = self.worst_run.stuck_pod
+        if live is None or live.node or live not in self.worst_run.new_pods:
             return None
-        return investigate(evidence_with_autoscaler(self.worst.world, live))
+        return investigate(evidence_with_autoscaler(self.worst_run.world, live))
 
     @property
     def first_version(self) -> Rollable:
         """The first version of the workload that is applied."""
-        return self.worst.rollout.versions[0]
+        return self.worst_run.rollout.versions[0]
 
     @property
     def cluster(self) -> ClusterView:
         """The cluster before the rollout."""
-        return self.worst.world.initial.cluster
+        return self.worst_run.world.initial.cluster
 
     @property
     def pod(self) -> Pod:
         """A pod made from the template of the last version that is applied."""
-        item = self.worst.rollout.versions[-1]
+        item = self.worst_run.rollout.versions[-1]
         return pod_from_template(item.template, item, item.name, {}, "")
 
     @property
     def changes_workload(self) -> bool:
         """Whether the rollout creates or changes the workload, and does not just restart it."""
-        stored = as_rollable(self.worst.world.initial.store.workloads.get(self.worst.owner))
-        return stored is None or not at_most_restarts(stored, self.worst.item)
+        stored = as_rollable(self.worst_run.world.initial.store.workloads.get(self.worst_run.owner))
+        return stored is None or not at_most_restarts(stored, self.worst_run.item)
 
     def belongs_to_workload(self, owner: Owner | None) -> bool:
         """Return whether `owner` is the workload that rolls out, or one of its ReplicaSets."""
-        return owner in self.worst.world.store.with_replica_sets(self.worst.owner)
+        return owner in self.worst_run.world.store.with_replica_sets(self.worst_run.owner)
 
     @property
     def stored(self) -> Rollable | None:
         """The workload before the change; None if the change creates it."""
-        item = as_rollable(self.worst.world.initial.store.workloads.get(self.worst.owner))
+        item = as_rollable(self.worst_run.world.initial.store.workloads.get(self.worst_run.owner))
         return item and self.first_version.comparable_stored_version(item)
 
     @property
     def scheduler(self) -> Scheduler:
         """The model of the scheduler that is responsible for the workload's new pods."""
-        return self.worst.rollout.control_plane.scheduler_for(self.pod)
+        return self.worst_run.rollout.control_plane.scheduler_for(self.pod)
 
     @cached_property
-    def run(self) -> RolloutRun:
+    def run_report(self) -> RolloutRun:
         """The description of `worst`, as it was simulated."""
-        run = describe(self.worst)
-        return with_tested_blame(self.worst, run) if self.tests_blame else run
+        run = describe(self.worst_run)
+        return with_tested_blame(self.worst_run, run) if self.tests_blame else run
 
     @cached_property
-    def reported_run(self) -> RolloutRun:
+    def shown_run_report(self) -> RolloutRun:
         """`run` as an answer reports it, which allows for what the simulation leaves out."""
-        run = self.run
+        run = self.run_report
         # The run proves nothing if the pods depend on scheduler plugins that kschedx lacks.
         if plugins := self.scheduler.not_modelled(self.cluster.view(self.pod)):
             return replace(
@@ -202,64 +202,70 @@ class RolloutAnalysis(Record, dict=True):
                 outcome=RolloutOutcome.NOT_CHECKED,
                 reason=f"not modelled: {', '.join(plugins)}",
                 not_checked=(*run.not_checked, *plugins),
-                not_modelled=tuple(plugins),
+                unmodelled_plugins=tuple(plugins),
             )
-        # A `finding` is a certain or a possible deadlock. Here it comes from a refused template.
-        if run.outcome.finding and has_invalid_template(self.first_version):
+        # A `is_problem` is a certain or a possible deadlock. Here it comes from a refused template.
+        if run.outcome.is_problem and has_invalid_template(self.first_version):
             return replace(run, is_refused=True, timeline=())
         return run
 
     @cached_property
     def run_with_undo(self) -> RolloutRun:
-        """`reported_run`, with the simulated result of a rollback if the rollout gets stuck."""
+        """`shown_run_report`, with the simulated result of a rollback if the rollout gets stuck."""
         if (
-            not self.run.outcome.may_not_finish
-            or self.worst.pods_assumed_not_to_recover
+            not self.run_report.outcome.may_not_finish
+            or self.worst_run.pods_assumed_not_to_recover
             or self.is_refused
         ):
-            return self.reported_run
+            return self.shown_run_report
         return replace(
-            self.reported_run, undo=simulate_undo(self.worst, self.stored or self.first_version)
+            self.shown_run_report,
+            undo=simulate_undo(self.worst_run, self.stored or self.first_version),
         )
 
     @property
     def is_refused(self) -> bool:
         """Whether the API server refuses the template itself, so that nothing rolls out."""
-        return self.reported_run.is_refused
+        return self.shown_run_report.is_refused
 
     @property
     def differs_between_runs(self) -> bool:
         """Whether the rollout gets stuck in one run, and completes in another."""
-        return self.worst.succeeds != self.best.succeeds and not self.reported_run.not_modelled
+        return (
+            self.worst_run.succeeds != self.best_run.succeeds
+            and not self.shown_run_report.unmodelled_plugins
+        )
 
     @property
     def outcome(self) -> RolloutOutcome:
         """The outcome over all runs. A template that the API server refuses counts as stuck."""
         if self.is_refused:
             return RolloutOutcome.DEADLOCK
-        if self.reported_run.outcome is RolloutOutcome.DEADLOCK and self.differs_between_runs:
+        if self.shown_run_report.outcome is RolloutOutcome.DEADLOCK and self.differs_between_runs:
             return RolloutOutcome.AT_RISK
-        return self.reported_run.outcome
+        return self.shown_run_report.outcome
 
     @property
     def needs_recovery(self) -> bool:
         """Whether the rollout stops only if pods that are not Ready now do not recover."""
-        return bool(self.worst.pods_assumed_not_to_recover)
+        return bool(self.worst_run.pods_assumed_not_to_recover)
 
     @property
-    def waits_outside(self) -> bool:
+    def has_unsimulated_wait(self) -> bool:
         """Whether the rollout waits for something that is not simulated, such as a hook."""
-        return self.outcome is RolloutOutcome.HELD and self.worst.permanent_wait is not None
+        return (
+            self.outcome is RolloutOutcome.HELD and self.worst_run.endless_outside_wait is not None
+        )
 
     @property
     def preempts(self) -> bool:
         """Whether a pod of the workload preempts other pods in the worst run."""
-        run = self.worst
+        run = self.worst_run
         return any(event.code == "preempts" and event.workload == run.owner for event in run.events)
 
     @property
     def name(self) -> ObjectName:
-        return ObjectName(*self.worst.owner)
+        return ObjectName(*self.worst_run.owner)
 
     @property
     def needs_deletions(self) -> bool:
@@ -267,43 +273,47 @@ class RolloutAnalysis(Record, dict=True):
 
         This is only true if the simulation has deleted such pods on the user's behalf.
         """
-        before = self.worst.world.initial.store.workloads.get(self.worst.owner)
+        before = self.worst_run.world.initial.store.workloads.get(self.worst_run.owner)
         has_deleted = (
-            self.worst.rollout.deletes_old_pods and event_counts(self.worst)["deleted"] > 0
+            self.worst_run.rollout.deletes_old_pods and event_counts(self.worst_run)["deleted"] > 0
         )
-        return has_deleted and waits_for_deletion(self.worst.item, before)
+        return has_deleted and waits_for_deletion(self.worst_run.item, before)
 
     @property
     def why_without_pods(self) -> str:
         """A clause on the typo in a nodeSelector that leaves a DaemonSet without pods, if any."""
-        return why_without_pods(self.worst) if self.outcome is RolloutOutcome.COMPLETES else ""
+        return why_without_pods(self.worst_run) if self.outcome is RolloutOutcome.COMPLETES else ""
 
     @property
     def doubt(self) -> Doubt | None:
         """The reason why the outcome of the rollout is not known; None if it is known."""
         is_unknown = self.outcome is RolloutOutcome.NOT_CHECKED
-        return not_checked_summary(self.worst, self.reported_run).as_doubt if is_unknown else None
+        return (
+            not_checked_summary(self.worst_run, self.shown_run_report).as_doubt
+            if is_unknown
+            else None
+        )
 
     @property
     def is_under_way(self) -> bool:
         """Whether the rollout has begun in the cluster already."""
         if self.stored is None:
             return False
-        if not at_most_restarts(self.stored, self.worst.item):
+        if not at_most_restarts(self.stored, self.worst_run.item):
             return False  # a changed workload starts a new rollout
-        return is_under_way(self.stored, self.worst.rollout.snapshot)
+        return is_under_way(self.stored, self.worst_run.rollout.snapshot)
 
     @cached_property
     def action(self) -> Action:
         """What the change does to the workload."""
-        if action := action_of(self.stored, self.worst.item):
+        if action := action_of(self.stored, self.worst_run.item):
             return action
         return Action.CONTINUATION if self.is_under_way else Action.ROLLOUT
 
     @property
-    def subject(self) -> str:
+    def change_text(self) -> str:
         """The change in words, such as "a restart of Deployment shop/web"."""
-        return f"{self.action.value} {self.worst.owner}"
+        return f"{self.action.value} {self.worst_run.owner}"
 
     @property
     def is_rollback(self) -> bool:
@@ -316,13 +326,13 @@ class RolloutAnalysis(Record, dict=True):
     @cached_property
     def admitted_pod(self) -> Pod:
         """A new pod of the workload, with the defaults and additions of admission."""
-        world = self.worst.world
-        return next_pod_of(self.worst.item, Admission(world.snapshot, world.server))
+        world = self.worst_run.world
+        return next_pod_of(self.worst_run.item, Admission(world.snapshot, world.server))
 
     @cached_property
     def assumptions(self) -> tuple[str, ...]:
         """Clauses on the assumptions that could change the outcome."""
-        clauses = list(deciding_assumptions(self.worst, self.outcome))
+        clauses = list(deciding_assumptions(self.worst_run, self.outcome))
         clauses += describe_additions([self.admitted_pod], assumed=True)
         if ignored_fields := self.scheduler.unknown_fields(self.cluster.view(self.pod)):
             clauses.append(ignored_fields_sentence(self.scheduler.name, ignored_fields))
@@ -333,9 +343,9 @@ class RolloutAnalysis(Record, dict=True):
 
         `effects` say what the whole change does to the Ready pods of each workload.
         """
-        run = self.run_with_undo if with_undo else self.reported_run
+        run = self.run_with_undo if with_undo else self.shown_run_report
         summarizer = RolloutSummarizer(
-            self.worst, run, self.outcome, effects, self.new_pod, self.replicas_drop
+            self.worst_run, run, self.outcome, effects, self.blocking_new_pod, self.replicas_drop
         )
         summary = summarizer.summary()
         if run.is_refused:
@@ -345,41 +355,43 @@ class RolloutAnalysis(Record, dict=True):
     @property
     def predicted_seconds(self) -> Seconds:
         """The time until the last new pod is Ready; 0 if a long grace period would inflate it."""
-        if any(assumption_on_grace_period(self.worst)):
+        if any(assumption_on_grace_period(self.worst_run)):
             return 0
-        events = (e for e in self.worst.own_events if e.workload == self.worst.owner)
-        return max((event.at for event in events if event.code == "ready"), default=0)
+        events = (
+            e for e in self.worst_run.events_caused_by_change if e.workload == self.worst_run.owner
+        )
+        return max((event.at_seconds for event in events if event.code == "ready"), default=0)
 
     @property
     def _waits_for_probes(self) -> bool:
         """Whether the pods have probes, so that only the application knows when they get Ready."""
-        settings = start_settings_of(self.worst.item, self.worst.world.snapshot)
+        settings = start_settings_of(self.worst_run.item, self.worst_run.world.snapshot)
         return settings is not None and any(container.probes for container in settings.containers)
 
     def prediction(self, effects: Sequence[Effect]) -> str:
         """Return a clause such as "... would complete in about 2m", for a rollout without risk."""
         if self.stored and not (
-            differences(self.stored, self.worst.item) or self.reported_run.timeline
+            differences(self.stored, self.worst_run.item) or self.shown_run_report.timeline
         ):
-            return f"{self.worst.owner} has nothing to roll out"
-        clause = f"{self.subject} would complete"
+            return f"{self.worst_run.owner} has nothing to roll out"
+        clause = f"{self.change_text} would complete"
         if seconds := self.predicted_seconds:
             clause += f" in about {format_rounded(seconds)}"
             if self._waits_for_probes:
-                clause += f" {self.worst.world.timing.start_time_caveat}"
-        elif self.is_rollback and "ready" not in event_counts(self.worst):
+                clause += f" {self.worst_run.world.timing.start_time_caveat}"
+        elif self.is_rollback and "ready" not in event_counts(self.worst_run):
             return f"{clause} at once"  # its old pods are all still there
         for effect in effects:
-            if effect.owner == self.worst.owner and effect.expected:
+            if effect.owner == self.worst_run.owner and effect.expected_ready_count:
                 clause += f", {ready_clause(effect)}"
         return clause
 
 
 def ready_clause(effect: Effect) -> str:
     """Return words on the fewest Ready pods, such as "with at least 2 of 3 pods Ready"."""
-    if effect.dips:
+    if effect.has_ready_pod_drop:
         return f"with at least {effect.lowest.min} of {effect.before} pods Ready"
-    return f"with {format_count(effect.expected, 'pod')} Ready throughout"
+    return f"with {format_count(effect.expected_ready_count, 'pod')} Ready throughout"
 
 
 def _add_doubts(worst: SimulatedRollout, best: SimulatedRollout) -> None:
@@ -397,6 +409,6 @@ def _add_doubts(worst: SimulatedRollout, best: SimulatedRollout) -> None:
 def has_invalid_template(item: Rollable) -> bool:
     """Return whether the API server refuses the change itself, so that nothing rolls out."""
     # The API server validates a pod template only in a built-in kind, not in a custom resource.
-    # Only an operator's workload has `members`.
-    is_built_in = not (is_custom_workload(item.kind) or item.members)
+    # Only an operator's workload has `direct_pod_owners`.
+    is_built_in = not (is_custom_workload(item.kind) or item.direct_pod_owners)
     return is_built_in and any(invalid_resources(Pod(spec=item.template.spec)))

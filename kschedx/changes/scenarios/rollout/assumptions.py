@@ -4,7 +4,7 @@ A snapshot of the cluster does not show, for example, whether a pod that is not 
 recover, or in which order a DaemonSet takes its nodes. The functions here yield clauses that follow
 the words "assumes that", such as "prod/db-1 stays not Ready".
 
-An outcome is a `finding` if the rollout gets stuck or may do so. `may_not_finish` also covers a
+An outcome is a `is_problem` if the rollout gets stuck or may do so. `may_not_finish` also covers a
 rollout that could not be checked.
 """
 
@@ -46,10 +46,10 @@ def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -
     controller = simulated.controller
     # Beside a certain deadlock, the controller's assumptions only matter if the controller is
     # unknown, or waits for something that is not simulated.
-    is_doubtful = controller.basis is Basis.ASSUMED or controller.outside_wait() is not None
+    is_doubtful = controller.model_basis is Basis.ASSUMED or controller.outside_wait() is not None
     if outcome is not RolloutOutcome.DEADLOCK or is_doubtful:
         yield from controller.stated_assumptions()
-    if not outcome.finding:
+    if not outcome.is_problem:
         yield from controller.update_assumptions()
     if outcome.may_not_finish and not _stops_in_any_order(simulated):
         yield from _assumption_on_order(simulated)
@@ -66,15 +66,15 @@ def general_assumptions(simulated: SimulatedRollout) -> Iterator[str]:
     stored_workloads = simulated.world.initial.store.workloads
     yield from simulated.controller.stated_assumptions()
 
-    names = [f"{item.namespace}/{item.name}" for item in rollout.first_changes]
+    names = [f"{item.namespace}/{item.name}" for item in rollout.workloads_applied_first]
     if len(set(names)) < len(names):
         # Two workloads have the same name, so add the kinds.
-        names = [str(Owner.of(item)) for item in rollout.first_changes]
+        names = [str(Owner.of(item)) for item in rollout.workloads_applied_first]
     # A script of commands states its own order, and deletes no pods unless it says so.
     if rollout.deletes_old_pods:
         if len(names) > 1:
             yield f"{join_names(names)} change at the same time, in this order"
-        for item in rollout.first_changes:
+        for item in rollout.workloads_applied_first:
             if waits_for_deletion(item, stored_workloads.get(Owner.of(item))):
                 yield (
                     f"somebody deletes the pods of {item.namespace}/{item.name} one by one, "
@@ -91,7 +91,7 @@ def general_assumptions(simulated: SimulatedRollout) -> Iterator[str]:
 def _assumption_on_order(simulated: SimulatedRollout) -> Iterator[str]:
     """Yield the controller's general assumption, such as the order in which it replaces pods."""
     # A DaemonSet with a single node has no order to choose.
-    has_no_order = simulated.item.one_per_node and simulated.wanted <= 1
+    has_no_order = simulated.item.one_per_node and simulated.desired_count <= 1
     if simulated.controller.assumption and not has_no_order:
         yield simulated.controller.assumption
 
@@ -132,7 +132,7 @@ def _fits_node_of_old_pod(stuck: LivePod, old: LivePod, simulated: SimulatedRoll
         # Without maxSurge, the old pod stops before the new one is created.
         cluster = cluster.without_pods([old.key])
     attempt = evidence_without_autoscaler(world.scheduler, replace(pod, spec=spec), cluster).attempt
-    return bool(attempt.feasible or (attempt.preemption and attempt.preemption.candidates))
+    return bool(attempt.feasible_nodes or (attempt.preemption and attempt.preemption.candidates))
 
 
 def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
@@ -140,7 +140,7 @@ def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
     world = simulated.world
     if simulated.complete:
         pods = world.initial.store.pods_of_workload(simulated.owner)
-        supplied = world.initial.unready.supplied_in(world.snapshot)
+        supplied = world.initial.unready_pods.pods_unblocked_in(world.snapshot)
         waiting = (live for live in pods if live.active and live.node and not live.ready)
         # A pod on a node that is down says nothing about the application.
         dead_nodes = world.initial.dead_nodes
@@ -154,9 +154,9 @@ def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
         return
     if unstopped := [live.key for live in simulated.blocking_stuck_pods()]:
         yield f"{join_few_names(unstopped)} never {inflect(len(unstopped), 'stops', 'stop')}"
-    failing_at_start = world.initial.unready.failing
+    failing_at_start = world.initial.unready_pods.failing
     still_failing = [
-        live.key for live in simulated.not_ready if failing_at_start.get(live.key) == live
+        live.key for live in simulated.unavailable_pods if failing_at_start.get(live.key) == live
     ]
     # With `pods_assumed_not_to_recover`, the answer names these pods as the cause.
     if still_failing and not simulated.pods_assumed_not_to_recover:
@@ -183,8 +183,8 @@ def _assumptions_on_change(before: Rollable, after: Rollable) -> Iterator[str]:
     """Yield how a restart, or a new template during an unfinished update, is simulated."""
     if not before.restart_is_rollout and restarts(before, after):
         yield "a new pod template with the same requests is rolled out"
-    if before.update_state and before.templates != after.templates:
-        yield f"the new template replaces the update that {before.update_state}"
+    if before.unfinished_update_text and before.templates != after.templates:
+        yield f"the new template replaces the update that {before.unfinished_update_text}"
 
 
 def _assumptions_on_batch_scheduler(name: str, simulated: SimulatedRollout) -> Iterator[str]:

@@ -25,14 +25,14 @@ def with_tested_blame(rollout: SimulatedRollout, run: RolloutRun) -> RolloutRun:
     competitor_keys = {key for wait in run.waits for key in wait.competitors}
     if not competitor_keys:
         # `thieves` are the competitors. A stuck rollout that waits for none of them blames none.
-        return replace(run, thieves=()) if run.outcome.finding else run
+        return replace(run, thieves=()) if run.outcome.is_problem else run
     store = rollout.world.store
     competing_workloads = {
         _workload_or_bare_pod(rollout.world, store.pods[key]) for key in competitor_keys
     }
     if _gets_further_without(rollout, lambda owner: owner in competing_workloads):
         return run
-    changed_workloads = rollout.world.subjects
+    changed_workloads = rollout.world.target_workloads
     if _gets_further_without(rollout, lambda owner: owner not in changed_workloads):
         return replace(run, has_more_competitors=True)
     # The pod would get no node even with the room to itself.
@@ -54,7 +54,7 @@ def _gets_further_without(rollout: SimulatedRollout, is_left_out: Callable[[Owne
 
     plan = replace(rollout.rollout, is_held_back=is_held_back)
     simulated = plan.simulate(rollout.choices.repeat())
-    return simulated.succeeds or simulated.updated > rollout.updated
+    return simulated.succeeds or simulated.updated_available_count > rollout.updated_available_count
 
 
 def _workload_or_bare_pod(world: World, live: LivePod) -> Owner:

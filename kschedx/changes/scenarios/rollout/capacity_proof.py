@@ -95,7 +95,7 @@ class CapacityProof:
         A pending pod with a higher priority might be able to preempt another pod.
         """
         self._allows_proofs = not (
-            cluster.nominated or snapshot.all(ResourceQuota) or cluster.terminating
+            cluster.nominated_pods or snapshot.all(ResourceQuota) or cluster.terminating
         )
         """False if the cluster has something that the proof does not cover, so that none holds."""
         self._competitors: list[_PossibleCompetitor] = []
@@ -108,21 +108,21 @@ class CapacityProof:
 
     def _add_competitor(self, pod: PodView, workload: Owner | None) -> None:
         """Record the pod as a possible competitor, unless the scheduler gives it no node at all."""
-        if self._scheduler.hold_verdict(pod, self._cluster) is not None:
+        if self._scheduler.pre_enqueue_rejection(pod, self._cluster) is not None:
             return  # it is not tried, for example because of a scheduling gate
         try:
-            rules = self._scheduler.rules(pod, self._cluster)
+            rules = self._scheduler.prepare_rules(pod, self._cluster)
         except CycleError:
             self._allows_proofs = False
             return
-        # A `rejection` rules out all nodes at once. A rule that is `not_checked` spoils every
+        # A `prefilter_rejection` rules out all nodes at once. A rule that is `not_checked` spoils every
         # proof.
-        if rules.rejection is None:
+        if rules.prefilter_rejection is None:
             self._allows_proofs = self._allows_proofs and not rules.not_checked
-            depends_on_other_nodes = self._scheduler.reads_beyond_node(pod, self._cluster)
+            depends_on_other_nodes = self._scheduler.depends_on_other_nodes(pod, self._cluster)
             self._competitors.append(_PossibleCompetitor(workload, rules, depends_on_other_nodes))
 
-    def proves(self, item: Rollable) -> bool:
+    def proves_completion(self, item: Rollable) -> bool:
         """Return whether the workload's rollout certainly completes.
 
         False only means that there is no proof. The proof assumes that the new pods have the same
@@ -137,7 +137,9 @@ class CapacityProof:
             or why_not_simulated(item)
         ):
             return False
-        if any(self._refusals.for_workload(item, self._admission)) or self._actors.doubt(owner):
+        if any(
+            self._refusals.for_workload(item, self._admission)
+        ) or self._actors.why_pods_may_differ(owner):
             return False  # the API server or another component may interfere with the new pods
         if not self._is_admitted_like_old_pods(item, pods):
             return False
@@ -160,8 +162,8 @@ class CapacityProof:
             and self._can_surge(item.surge_pods, pods[0].view)
         )
 
-    def stays_up(self, item: Rollable) -> bool:
-        """Return whether enough pods stay Ready during a rollout that `proves` accepts.
+    def keeps_enough_ready(self, item: Rollable) -> bool:
+        """Return whether enough pods stay Ready during a rollout that `proves_completion` accepts.
 
         Enough means at least one pod, as many as the disruption budgets need, and a majority for a
         StatefulSet that may need a quorum.
@@ -174,7 +176,7 @@ class CapacityProof:
         needed = 1
         if pods:
             for key in self._state.budgets.covering(pods[0].pod):
-                needed = max(needed, budget_health(budgets[key].spec, 0, len(pods)).desired)
+                needed = max(needed, budget_health(budgets[key].spec, 0, len(pods)).desired_healthy)
         available = len(pods) - unavailable
         return (
             item.replaces_pods
@@ -215,7 +217,7 @@ class CapacityProof:
         """
         node = self._cluster.nodes[name]
         lowest_priority = min(other.priority for other in node.pods)
-        node_without_pods = node.without(pods)
+        node_without_pods = node.without_pods(pods)
         for competitor in competitors:
             may_preempt = competitor.rules.pod.priority > lowest_priority
             if may_preempt or not competitor.is_rejected(node_without_pods):
@@ -233,8 +235,8 @@ class CapacityProof:
         """
         replacement = self._cluster.view(pod.pod.with_spec(node_name=""))
         if (
-            self._scheduler.reads_beyond_node(replacement, self._cluster)
-            or self._scheduler.hold_verdict(replacement, self._cluster) is not None
+            self._scheduler.depends_on_other_nodes(replacement, self._cluster)
+            or self._scheduler.pre_enqueue_rejection(replacement, self._cluster) is not None
             or any(self._may_block(competitor, replacement) for competitor in self._competitors)
         ):
             return None

@@ -64,12 +64,14 @@ def default_change(item: Rollable, snapshot: Snapshot) -> Rollable:
 
 def is_under_way(item: Rollable, snapshot: Snapshot) -> bool:
     """Return whether a rollout has begun, and is not held back by a setting such as `paused`."""
-    if item.update_state:  # the status of a kind such as an Argo Rollout reports an update
+    if (
+        item.unfinished_update_text
+    ):  # the status of a kind such as an Argo Rollout reports an update
         return item.is_rolling_out
     if item.paused or item.partition or not item.replaces_pods:
         return False
     # The members are the StatefulSets through which an operator runs the workload's pods.
-    for member in item.members:
+    for member in item.direct_pod_owners:
         stateful_set = snapshot.get(StatefulSet, f"{item.namespace}/{member.name}")
         if stateful_set and _is_replacing_pods(stateful_set, snapshot):
             return True

@@ -89,12 +89,12 @@ class DeadlockCause(Record, dict=True):
     rollout: SimulatedRollout
     run: RolloutRun
     """The report that was made from `rollout`."""
-    new_pod: NewPod | None
+    blocking_new_pod: NewPod | None
     """The hypothetical extra pod that blocks the rollout; None if there is none."""
 
     @cached_property
     def _names(self) -> PodNames:
-        return PodNames(self.rollout, self.new_pod)
+        return PodNames(self.rollout, self.blocking_new_pod)
 
     def summary(self) -> Summary:
         """Return why the rollout gets stuck, and how its update strategy contributes to that."""
@@ -112,7 +112,7 @@ class DeadlockCause(Record, dict=True):
             rows = tuple(refusal_rows(refusal))
             symptom = f"its new {refusal.refused_noun} is refused"
             return Summary(refusal_reason(refusal), rows, symptom=symptom)
-        if stuck_pod is None and (seconds := rollout.controller.aborts_after) is not None:
+        if stuck_pod is None and (seconds := rollout.controller.abort_after_seconds) is not None:
             why = f"its new pods need more than {format_duration(seconds)} to become available"
             return Summary("it misses its progress deadline", (Row(Label.WHY, why),))
         if stuck_pod is None:
@@ -138,7 +138,7 @@ class DeadlockCause(Record, dict=True):
         if live.terminating:
             return Summary(f"{name} {why_not_removed(world, live)}")
         if obstacle := world.cannot_start.get(live.uid):
-            return Summary(obstacle.clause, symptom=f"{name} {obstacle.predicate}")
+            return Summary(obstacle.clause, symptom=f"{name} {obstacle.verb_phrase}")
         if volumes := self.rollout.blocking_volumes(live):
             return self._explain_attached_volume(live, volumes[0])
         why = Row(Label.WHY, f"it {describe_unready_pod(live, world)}")
@@ -148,7 +148,7 @@ class DeadlockCause(Record, dict=True):
         """Explain a rollout that completes only if its pods that are not Ready recover."""
         pods = self.rollout.pods_assumed_not_to_recover
         world = self.rollout.world
-        just_started = world.initial.unready.just_started
+        just_started = world.initial.unready_pods.just_started
         # A pod that really fails is a better example than one that has only just started.
         example = min(pods, key=lambda live: live.key in just_started)
         subject = inflect(len(pods), f"pod {example.pod.name} is", f"{len(pods)} of its pods are")
@@ -170,7 +170,7 @@ class DeadlockCause(Record, dict=True):
         name = self._names.name_own_pod(live)
         summary = pending_summary(evidence, name, world.initial.cluster, lists_obstacles=False)
         # An old pod that never goes away may be holding the room.
-        terminating = next((pod for pod in self.rollout.not_ready if pod.terminating), None)
+        terminating = next((pod for pod in self.rollout.unavailable_pods if pod.terminating), None)
         if terminating is None:
             return summary
         why = f"{self._names.name_own_pod(terminating)} {why_not_removed(world, terminating)}"
@@ -222,7 +222,7 @@ class DeadlockCause(Record, dict=True):
         competitor, *further_competitors = self._blocking_competitors
         name = self._names.name_other_pod(competitor.pod)
         rows = [Row(Label.NEEDS, format_requests(live.view.requests))]
-        if self.new_pod is not None:
+        if self.blocking_new_pod is not None:
             # The competitor is hypothetical: it would have to be created at the wrong moment.
             old_pod = self._names.name_old_pod(self._pod_that_made_room(competitor) or live)
             rows += [
@@ -261,7 +261,7 @@ class DeadlockCause(Record, dict=True):
         """
         rollout = self.rollout
         if rollout.item.one_per_node:
-            waiting = (unready.pod for unready in rollout.not_ready if not unready.node)
+            waiting = (unready.pod for unready in rollout.unavailable_pods if not unready.node)
             nodes = sorted(filter(None, map(target_node_of, waiting)))
             if not nodes or (len(nodes) == 1 and nodes[0] in cause):
                 return ""
@@ -303,7 +303,7 @@ class DeadlockCause(Record, dict=True):
             return
         if item.one_per_node and item.has_simple_rollout:
             limit = item.max_unavailable_of(self.run.wanted)
-            down = len(rollout.not_ready)
+            down = len(rollout.unavailable_pods)
             if down >= limit:
                 text = (
                     f"maxUnavailable {limit} lets no more old pods stop while "
@@ -341,9 +341,11 @@ class DeadlockCause(Record, dict=True):
         if stuck_pod in rollout.new_pods and lacks_node_or_volume:
             return True
         return any(
-            # `need` is 0 if the quota refuses the pod for a missing request, and not for lack of
+            # `requested_amount` is 0 if the quota refuses the pod for a missing request, and not for lack of
             # room.
-            isinstance(refusal, QuotaRefusal) and refusal.need and refusal.resource != REPLICA_SETS
+            isinstance(refusal, QuotaRefusal)
+            and refusal.requested_amount
+            and refusal.resource != REPLICA_SETS
             for refusal in self.run.refusals
         )
 
@@ -366,7 +368,7 @@ class DeadlockCause(Record, dict=True):
             stuck_pod is None
             or stuck_pod.node
             or self.run.is_refused
-            or not self.run.outcome.finding
+            or not self.run.outcome.is_problem
         ):
             return ()
         if not self._blocking_competitors:
@@ -376,7 +378,7 @@ class DeadlockCause(Record, dict=True):
             if event.code == "ready" and event.workload == self.rollout.owner:
                 by_message.clear()  # the steps before this one went well
             elif message := self._describe(event, stuck_pod):
-                by_message.setdefault(message, KeyEvent(event.at, message))
+                by_message.setdefault(message, KeyEvent(event.at_seconds, message))
         if len(by_message) < _MIN_KEY_EVENTS:
             return ()
         return tuple(by_message.values())[-_MAX_KEY_EVENTS:]

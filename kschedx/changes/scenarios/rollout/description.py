@@ -79,7 +79,7 @@ def _classify_outcome(rollout: SimulatedRollout, end_state: Outcome) -> RolloutO
     if end_state.stop is None:
         return RolloutOutcome.COMPLETES
     # `held_by` says why the rollout stops on purpose, such as at a partition; else it is empty.
-    return RolloutOutcome.HELD if rollout.held_by else RolloutOutcome.DEADLOCK
+    return RolloutOutcome.HELD if rollout.hold_reason else RolloutOutcome.DEADLOCK
 
 
 def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome:
@@ -88,13 +88,13 @@ def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome
     `before` is the state to compare with. If a fix is being tested, it is the cluster without that
     fix.
     """
-    reader = rollout.result.reader_since(before)
+    reader = rollout.result.effect_reader_since(before)
     outcome = EndState(rollout.world, rollout.owner, before, reader).outcome()
     stop: Stop | None
     if rollout.complete:
         stop = None
-    elif rollout.held_by:
-        stop = Stop(StopCode.HELD, reason=rollout.held_by)
+    elif rollout.hold_reason:
+        stop = Stop(StopCode.HELD, reason=rollout.hold_reason)
     else:
         stop = outcome.stop or Stop(StopCode.STALLED)
         if stop.code is StopCode.STALLED and (down := len(rollout.on_dead_nodes)):
@@ -102,7 +102,7 @@ def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome
             stop = replace(stop, reason=f"it waits for {nodes}")
     return replace(
         outcome,
-        ready=rollout.updated,
+        ready=rollout.updated_available_count,
         stop=stop,
         displaced=displaced_pods(rollout),
         not_checked=outcome.not_checked or min(rollout.world.not_checked.values(), default=""),
@@ -115,11 +115,11 @@ def displaced_pods(rollout: SimulatedRollout) -> tuple[str, ...]:
     Such a pod replaces a preempted pod, or belongs to a workload that was changed together with
     this one.
     """
-    victims = victims_of(rollout.own_events)
+    victims = victims_of(rollout.events_caused_by_change)
     owners_of_victims = {
-        event.pod.owner for event in rollout.own_events if event.pod.key in victims
+        event.pod.owner for event in rollout.events_caused_by_change if event.pod.key in victims
     }
-    changed_workloads = set(map(Owner.of, rollout.rollout.first_changes))
+    changed_workloads = set(map(Owner.of, rollout.rollout.workloads_applied_first))
 
     def is_displaced(live: LivePod) -> bool:
         # `unrelated_preemptions` has the pods that would be preempted even without the rollout.
@@ -173,17 +173,17 @@ class _Description:
         timed_events = filter(self._is_of_workload, self.events) if completes else self.events
         notes = [self._deadline_note()]
         if is_stuck:
-            notes.append(why_no_new_node(self.world, rollout.not_ready))
+            notes.append(why_no_new_node(self.world, rollout.unavailable_pods))
         return RolloutRun(
             outcome=outcome,
             end_state=end_state,
             old=len(rollout.old_pods),
-            seconds=max((event.at for event in timed_events), default=0),
-            stuck=tuple(live.key for live in rollout.not_ready),
-            reason=self._reason() if is_stuck else rollout.held_by,
+            seconds=max((event.at_seconds for event in timed_events), default=0),
+            stuck=tuple(live.key for live in rollout.unavailable_pods),
+            reason=self._reason() if is_stuck else rollout.hold_reason,
             thieves=self.competitors,
             waits=tuple(self._waits()) if is_stuck else (),
-            evicted=victims_of(rollout.own_events),
+            evicted=victims_of(rollout.events_caused_by_change),
             timeline=tuple(self._timeline()),
             remaining={live.key: live.node for live in rollout.old_pods},
             room_holders=tuple(self._largest_pod_in_the_way()) if is_stuck else (),
@@ -231,9 +231,9 @@ class _Description:
 
         The result is a lower limit. It is None if the snapshot does not show the pod's age.
         """
-        if bound.pod.created == 0 and not self.world.initial.calendar.known:
+        if bound.pod.created_at == 0 and not self.world.initial.calendar.has_known_start:
             return None
-        return max(bound.at - bound.pod.created, 0)
+        return max(bound.at_seconds - bound.pod.created_at, 0)
 
     def _blocking_competitors(self, live: LivePod) -> tuple[str, ...]:
         """Return the keys of the competitors that keep the pending pod `live` from a node.
@@ -267,7 +267,7 @@ class _Description:
         The node is the last one on which a pod of the workload has stopped. The pod belongs to
         another workload, and requests the most of a resource that the Pending pod lacks there.
         """
-        pending = next((live for live in self.rollout.not_ready if not live.node), None)
+        pending = next((live for live in self.rollout.unavailable_pods if not live.node), None)
         freed_nodes = [
             e.node for e in self.events if e.code == "stopped" and self._is_of_workload(e)
         ]
@@ -305,21 +305,21 @@ class _Description:
         """Return a clause on why the rollout does not complete, or could not be checked."""
         rollout = self.rollout
         if rollout.capacity_if_too_small is not None:
-            return too_little_room_clause(rollout.capacity_if_too_small, rollout.wanted)
+            return too_little_room_clause(rollout.capacity_if_too_small, rollout.desired_count)
         if not rollout.world.settled:
             return "the simulation never settles: the same events repeat"
         if self.world.not_checked:
             key, why = min(describe_not_checked(self.world).items())
             return f"{self._name(key)} could not be decided: {why}"
         if rollout.unsimulated_pods:
-            return f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"
+            return f"only {len(rollout.pods)} of its {rollout.desired_count} pods were simulated"
         if refusal := next(rollout.refusals, None):
             return refusal.message
         if (live := rollout.stuck_pod) is not None:
             return f"{self._name(live.key)} {self._state_of(live)}"
-        if rollout.controller.aborts_after is not None:
+        if rollout.controller.abort_after_seconds is not None:
             return "it misses its progress deadline"
-        missing = len(rollout.pods) < rollout.wanted
+        missing = len(rollout.pods) < rollout.desired_count
         return "a pod is missing and is not created" if missing else "nothing happens any more"
 
     def _state_of(self, live: LivePod) -> str:
@@ -327,9 +327,9 @@ class _Description:
         if not live.node:
             return f"stays Pending, {why_pending(self.world, live)}"
         if live.terminating:
-            return f"is never removed: {self.world.initial.why_dead(live.node)}"
+            return f"is never removed: {self.world.initial.why_node_is_dead(live.node)}"
         if obstacle := self.world.cannot_start.get(live.uid):
-            return f"{obstacle.predicate} on {live.node}: {obstacle.clause}"
+            return f"{obstacle.verb_phrase} on {live.node}: {obstacle.clause}"
         if volumes := self.rollout.blocking_volumes(live):
             return f"cannot start on {live.node}: {volumes[0].sentence(self.owner.namespace)}"
         return "does not become Ready"
@@ -347,7 +347,7 @@ class _Description:
             waits_for = "room in its quota" if isinstance(refusal, QuotaRefusal) else "admission"
             yield Wait((refused,), f"{waits_for} ({refusal.message})")
 
-        stuck_pods = self.rollout.not_ready
+        stuck_pods = self.rollout.unavailable_pods
         if not stuck_pods:
             return
         for live in stuck_pods:
@@ -402,9 +402,9 @@ class _Description:
         """Yield the events of the workload's pods, and those of other pods that affect them."""
         # A "woken" event counts the pending pods that the scheduler retries after a pod stops.
         retry_counts = {
-            (e.at, e.pod.key): e.facts["pods"] for e in self.events if e.code == "woken"
+            (e.at_seconds, e.pod.key): e.facts["pods"] for e in self.events if e.code == "woken"
         }
-        stop_times = {e.pod.uid: e.at for e in self.events if e.code == "stopped"}
+        stop_times = {e.pod.uid: e.at_seconds for e in self.events if e.code == "stopped"}
         reported_as_pending = set()
         # Earlier evictions explain what stops later, and who takes the room.
         for event in (*self.earlier_evictions, *self.since_change):
@@ -421,9 +421,11 @@ class _Description:
                 if (key, event.pod.uid) in reported_as_pending:
                     continue
                 reported_as_pending.add((key, event.pod.uid))
-            message, detail = self._describe_event(event, retry_counts.get((event.at, key), 0))
+            message, detail = self._describe_event(
+                event, retry_counts.get((event.at_seconds, key), 0)
+            )
             until = stop_times.get(event.pod.uid) if code == "deleted" else None
-            yield TimelineEntry(event.at, code, key, event.node, message, detail, until)
+            yield TimelineEntry(event.at_seconds, code, key, event.node, message, detail, until)
 
     def _describe_event(self, event: SimulationEvent, retry_count: int) -> tuple[str, str]:
         """Return the message and detail of an event.
@@ -454,7 +456,7 @@ class _Description:
                 return f"{name} evicts {victims} on {node}", budgets
             case "backoff":
                 why = "its quota has room, but controllers wait longer after each refusal"
-                pause = format_roughly(facts["until"] - event.at)
+                pause = format_roughly(facts["until"] - event.at_seconds)
                 return f"the next pod is created only after about {pause}", why
             case code:
                 return _SENTENCES[code].format(name=name, node=node), str(facts.get("sentence", ""))
@@ -464,6 +466,6 @@ class _Description:
         pod = bound.pod
         waited = self._pending_seconds(bound)
         waiting = f", waiting for {format_roughly(waited)}" if waited else ""
-        if waiting and pod.created < 0 and not self.world.initial.calendar.known:
+        if waiting and pod.created_at < 0 and not self.world.initial.calendar.has_known_start:
             waiting += " or more"  # the snapshot does not say when it was taken
         return f"needs {format_requests(pod.view.requests)}, priority {pod.view.priority}{waiting}"

@@ -123,7 +123,7 @@ def _may_get_node(pod: PodView, control_plane: ControlPlane, cluster: ClusterVie
 
     The result is also True for a pod that the scheduler would not try to schedule.
     """
-    if control_plane.scheduler.hold_verdict(pod, cluster) is not None:
+    if control_plane.scheduler.pre_enqueue_rejection(pod, cluster) is not None:
         return True
     rules = control_plane.scheduler.rules_if_tried(pod, cluster)
     stride = 1 + len(cluster.nodes) // _SAMPLE_SIZE
@@ -131,8 +131,8 @@ def _may_get_node(pod: PodView, control_plane: ControlPlane, cluster: ClusterVie
     if rules is not None and any(map(rules.fits, sample)):
         return True
     decision = control_plane.decisions.session([pod], cluster)[pod.key]
-    can_preempt = decision.preemption is not None and bool(decision.preemption.nominated)
-    return bool(decision.winners or decision.unknown_reason) or can_preempt
+    can_preempt = decision.preemption is not None and bool(decision.preemption.nominatable_nodes)
+    return bool(decision.best_nodes or decision.unknown_reason) or can_preempt
 
 
 def search_blocking_pod(
@@ -154,7 +154,7 @@ def search_blocking_pod(
     cases = harmful_cases[:MAX_SIMULATED_CASES]
     for run_count, (workload, stopping_key) in enumerate(cases, 1):
         pod = extra[workload]
-        run = replace(simulated.rollout, arrivals={stopping_key: pod.pod}).simulate()
+        run = replace(simulated.rollout, extra_pods_by_trigger={stopping_key: pod.pod}).simulate()
         if not run.succeeds and run.world.settled and not run.world.not_checked:
             needs = format_requests(pod.requests)
             new_pod = NewPod(pod.key, str(workload), stopping_key, pod.priority, needs, workload)

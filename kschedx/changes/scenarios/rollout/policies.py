@@ -25,7 +25,7 @@ from kschedx.replay.simulate.world import SchedulingPolicy, World
 def _has_old_revision(world: World, live: LivePod) -> bool:
     """Return whether the pod belongs to a StatefulSet, and does not have its newest revision."""
     revisions = stateful_set_revisions(world, live.owner)
-    return revisions is not None and live.revision != revisions.update
+    return revisions is not None and live.revision != revisions.update_revision
 
 
 class Hold(SchedulingPolicy):
@@ -38,12 +38,14 @@ class Hold(SchedulingPolicy):
 
     def rank(self, world: World, pod: PodView) -> int:
         revisions = stateful_set_revisions(world, owner_of(pod.pod.metadata))
-        is_rolling_out = revisions is not None and revisions.current != revisions.update
+        is_rolling_out = (
+            revisions is not None and revisions.current_revision != revisions.update_revision
+        )
         return 0 if is_rolling_out else 1  # a lower rank is scheduled first
 
     def on_removed(self, world: World, live: LivePod) -> None:
         if _has_old_revision(world, live):
-            world.record("not-woken", live)
+            world.record_event("not-woken", live)
         else:
             world.retry_pending_pods(live)  # retry the pending pods, as the real scheduler does
 
@@ -60,13 +62,13 @@ class Reserve(SchedulingPolicy):
             status = replace(pod.status, phase="Pending", nominated_node_name=live.node)
             placeholder = world.cluster.view(replace(pod, status=status))
             world.cluster = world.cluster.with_reservation(_reservation_key(live), placeholder)
-            world.record("reserved", live)
+            world.record_event("reserved", live)
         world.retry_pending_pods(live)
 
     def on_assumed(self, world: World, live: LivePod) -> None:
         # The replacement has the old pod's name. Once it has a node, the reservation ends.
         if _reservation_key(live) in world.cluster.waiting:
-            world.cluster = world.cluster.without_waiting(_reservation_key(live))
+            world.cluster = world.cluster.without_pending_pod(_reservation_key(live))
 
 
 def _reservation_key(live: LivePod) -> str:
@@ -78,15 +80,15 @@ def compare_policies(analysis: RolloutAnalysis) -> tuple[PolicyOutcome, ...]:
 
     `outcome` is the one under the real scheduler, over all orders of events.
     """
-    results = [PolicyOutcome("today", analysis.outcome, analysis.run.how_it_ends)]
+    results = [PolicyOutcome("today", analysis.outcome, analysis.run_report.how_it_ends)]
     item = analysis.first_version
     # An operator's resource or a LeaderWorkerSet only runs its pods through StatefulSets.
-    is_stateful_set = item.has_ordinals and not (item.members or item.name_label)
+    is_stateful_set = item.has_ordinals and not (item.direct_pod_owners or item.name_label)
     for policy in (Hold(), Reserve()):
         if not is_stateful_set:
             results.append(PolicyOutcome(policy.name, None, "only for StatefulSets"))
             continue
-        run = describe(_simulate_with_policy(analysis.worst, policy))
+        run = describe(_simulate_with_policy(analysis.worst_run, policy))
         # One stuck run cannot tell a deadlock from a risk, so the real outcome is kept.
         is_stuck = run.outcome is RolloutOutcome.DEADLOCK
         policy_outcome = analysis.outcome if is_stuck else run.outcome

@@ -34,7 +34,7 @@ class RolloutOutcome(StrEnum):
     COMPLETES = "completes"
 
     @property
-    def finding(self) -> bool:
+    def is_problem(self) -> bool:
         """Whether the outcome is a problem: the rollout gets stuck, or may get stuck."""
         return self in (RolloutOutcome.DEADLOCK, RolloutOutcome.AT_RISK)
 
@@ -119,12 +119,12 @@ class Undo(Record):
     message: str
     needs_deletion: Hidden[bool] = False
     """Whether the controller waits for the stuck pod after a rollback, until it is deleted."""
-    target: Hidden[str] = ""
+    target_revision: Hidden[str] = ""
     """The revision to which a rollback returns, such as "revision 2".
 
     It is empty unless the rollout is already under way in the cluster.
     """
-    abort: Hidden[str] = ""
+    abort_sentence: Hidden[str] = ""
     """A sentence on the result of the controller's own abort; empty if it does not abort."""
 
 
@@ -170,7 +170,7 @@ class RolloutRun(Record):
     """
     strategy_step: StrategyStep | None = None
     """The step that an Argo Rollout has reached, and its peak need; null for other kinds."""
-    not_modelled: Hidden[tuple[str, ...]] = ()
+    unmodelled_plugins: Hidden[tuple[str, ...]] = ()
     """The scheduler's plugins that the pods depend on, and that the simulation has left out."""
     is_refused: Hidden[bool] = False
     """Whether the API server refuses the template itself, so that nothing rolls out."""
@@ -185,7 +185,7 @@ class RolloutRun(Record):
     @published
     def workload_outcome(self) -> Outcome | None:
         """How far the workload gets, in the form that the outcome of every fix has."""
-        return None if self.is_refused or self.not_modelled else self.end_state
+        return None if self.is_refused or self.unmodelled_plugins else self.end_state
 
     @published
     def wanted(self) -> int:
@@ -224,7 +224,7 @@ class RolloutRun(Record):
         return self.strategy_step.name if self.strategy_step is not None else ""
 
     @property
-    def deadlock_point(self) -> str:
+    def deadlock_suffix(self) -> str:
         """The words after "would deadlock": `where_it_stops`, and whether no pod is then Ready."""
         return (
             f"{self.where_it_stops}, with no Ready pod"

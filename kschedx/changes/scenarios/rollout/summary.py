@@ -4,8 +4,8 @@ The result is a `Summary`. Its symptom and cause say what gets stuck and why. It
 lines with further facts, such as "Harm: ..." or "Strategy: ...". Its outlook describes the state in
 which the rollout ends, such as "The 3 old pods keep serving."
 
-An outcome is a `finding` if the rollout gets stuck or may do so. `may_not_finish` also covers a
-rollout that could not be checked. The world's `subjects` are the workloads that the change alters
+An outcome is a `is_problem` if the rollout gets stuck or may do so. `may_not_finish` also covers a
+rollout that could not be checked. The world's `target_workloads` are the workloads that the change alters
 on purpose.
 """
 
@@ -58,13 +58,13 @@ class RolloutSummarizer(Record, dict=True):
     def summary(self) -> Summary:
         """Return the explanation of the outcome, followed by rows on harm, strategy and doubts."""
         if self.run.is_refused:
-            cause = DeadlockCause(self.rollout, self.run, new_pod=None).summary().cause
+            cause = DeadlockCause(self.rollout, self.run, blocking_new_pod=None).summary().cause
             return Summary(cause, outlook="No pod is replaced.", symptom="its template is invalid")
         if self.outcome is RolloutOutcome.NOT_CHECKED:
             summary = not_checked_summary(self.rollout, self.run)
         elif self.run.is_partly_simulated:
             summary = Summary(self.run.reason, symptom="not all of its pods get a node")
-        elif self.outcome.finding:
+        elif self.outcome.is_problem:
             summary = DeadlockCause(self.rollout, self.run, self.new_pod).summary()
             sentences = [*self._describe_serving_pods(), *self._describe_rollback()]
             if self.new_pod:  # the other sentences would read as if the deadlock were certain
@@ -75,7 +75,7 @@ class RolloutSummarizer(Record, dict=True):
         else:
             summary = self._describe_completion().with_rows(*self._room_rows())
             summary = summary.with_rows(*skipped_node_rows(self.rollout, Label.NODES))
-        summary = replace(summary, dips=tuple(self._dip_rows()))
+        summary = replace(summary, dip_rows=tuple(self._dip_rows()))
         return summary.with_rows(*self._harm_rows(), *self._method_rows(), *self._doubt_rows())
 
     @property
@@ -92,8 +92,8 @@ class RolloutSummarizer(Record, dict=True):
     def _explain_hold(self) -> Summary:
         """Explain a rollout that waits for something outside, or that a setting holds."""
         run = self.run
-        if wait := self.rollout.permanent_wait:
-            outlook = f"The new pods fit, so it can go on once {wait.until}."
+        if wait := self.rollout.endless_outside_wait:
+            outlook = f"The new pods fit, so it can go on once {wait.end_condition_text}."
             return Summary(run.reason, outlook=outlook, symptom="it has to wait")
         return Summary(run.reason, outlook=self._describe_kept_pods())
 
@@ -168,12 +168,12 @@ class RolloutSummarizer(Record, dict=True):
         stuck_pod = self.rollout.stuck_pod
         if undo is None:
             return
-        rollback = f"A rollback to {undo.target}" if undo.target else "A rollback"
+        rollback = f"A rollback to {undo.target_revision}" if undo.target_revision else "A rollback"
         # If another pod has taken the room, deleting the stuck pod does not bring it back.
         has_room = not any(wait.competitors for wait in self.run.waits)
-        if undo.abort:
-            yield undo.abort
-        elif undo.helps and undo.target:
+        if undo.abort_sentence:
+            yield undo.abort_sentence
+        elif undo.helps and undo.target_revision:
             # Without a target, the rollout has not begun, so there is nothing to roll back yet.
             yield f"{rollback} would work."
         elif undo.needs_deletion and stuck_pod and has_room and self.rollout.item.has_ordinals:
@@ -187,7 +187,9 @@ class RolloutSummarizer(Record, dict=True):
     def _own_effect(self) -> Effect:
         """What the change does to the Ready pods of the workload that rolls out."""
         matching = (effect for effect in self.effects if effect.owner == self.rollout.owner)
-        return next(matching, None) or self.rollout.result.reader.effect(self.rollout.owner)
+        return next(matching, None) or self.rollout.result.effect_reader.effect_on(
+            self.rollout.owner
+        )
 
     @property
     def _is_stuck_with_fewer_pods(self) -> bool:
@@ -197,11 +199,13 @@ class RolloutSummarizer(Record, dict=True):
         """Yield a row on the Pending pods of other workloads that the same change updates."""
         world = self.rollout.world
         displaced = world.store.pods.with_keys(self.run.end_state.displaced)
-        if pods := [live for live in displaced if world.store.workload_of(live) in world.subjects]:
+        if pods := [
+            live for live in displaced if world.store.workload_of(live) in world.target_workloads
+        ]:
             names = name_pods(pods, world, self._naming.namespace)
             text = f"{names} {inflect(len(pods), 'stays', 'stay')} Pending"
             # If this rollout is stuck too, the answer already lists the other stuck workloads.
-            yield Row(Label.HARM, text, is_detail=self.outcome.finding)
+            yield Row(Label.HARM, text, is_detail=self.outcome.is_problem)
 
     def _dip_rows(self) -> Iterator[Row]:
         """Yield a row if the workload has fewer Ready pods for a time, but never none."""
@@ -230,10 +234,10 @@ class RolloutSummarizer(Record, dict=True):
         counts = event_counts(self.rollout)
         if scale_up := describe_added_nodes(self.run.end_state):
             text = f"{scale_up}, and until then a pod is Pending"
-            yield Row(Label.AUTOSCALER, text, is_computed=True)
+            yield Row(Label.AUTOSCALER, text, is_from_simulation=True)
         if step is not None and step.name and step.peak_pods > self.run.wanted:
             text = f"needs room for {step.peak_pods} pods at its peak, instead of {self.run.wanted}"
-            yield Row(Label.STRATEGY, text, is_detail=not self.outcome.finding)
+            yield Row(Label.STRATEGY, text, is_detail=not self.outcome.is_problem)
         if self.outcome is not RolloutOutcome.COMPLETES:
             return
         if method := self.rollout.controller.describe_replacement():
@@ -242,7 +246,9 @@ class RolloutSummarizer(Record, dict=True):
             pods = format_count(in_place, "pod")
             yield Row(Label.STRATEGY, f"updates {pods} in place, which needs no room")
             yield Row(Label.UNSURE, "only images, labels and annotations can change in place")
-        refusals = [e.facts["refusal"] for e in self.rollout.own_events if e.code == "quota"]
+        refusals = [
+            e.facts["refusal"] for e in self.rollout.events_caused_by_change if e.code == "quota"
+        ]
         if refusals and (counts["quota"] or counts["backoff"]):
             yield Row(
                 Label.QUOTA,
@@ -304,7 +310,7 @@ def _total_requests(pods: Iterable[LivePod]) -> Counter[str]:
 def not_checked_summary(rollout: SimulatedRollout, run: RolloutRun) -> Summary:
     """Explain why the outcome of a rollout is not known."""
     world = rollout.world
-    if plugins := run.not_modelled:
+    if plugins := run.unmodelled_plugins:
         cause = f"the simulation leaves out {join_few_names(plugins)}"
         result = "completes" if rollout.succeeds else "gets stuck"
         doubt = f"it {result} in the simulation, but the real scheduler may decide otherwise"
@@ -315,17 +321,17 @@ def not_checked_summary(rollout: SimulatedRollout, run: RolloutRun) -> Summary:
         return ENDLESS_SUMMARY
     if world.not_checked:
         return undecided_summary(world, rollout.owner.namespace)
-    cause = f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"
+    cause = f"only {len(rollout.pods)} of its {rollout.desired_count} pods were simulated"
     return Summary(
         cause,
         (Row(Label.UNSURE, "those get a node, but the others may not"),),
-        unknown=Uncertainty.UNSIMULATED_PODS.of(rollout.owner, rollout.wanted),
+        unknown=Uncertainty.UNSIMULATED_PODS.of(rollout.owner, rollout.desired_count),
     )
 
 
 def event_counts(rollout: SimulatedRollout) -> Counter[str]:
     """Count the events of the workload's pods by code, except deletions of Pending pods."""
-    events = (e for e in rollout.own_events if e.workload == rollout.owner)
+    events = (e for e in rollout.events_caused_by_change if e.workload == rollout.owner)
     return Counter(e.code for e in events if e.node or e.code != "deleted")
 
 

@@ -24,16 +24,16 @@ def simulate_undo(run: SimulatedRollout, old: Rollable) -> Undo | None:
     With podManagementPolicy OrderedReady, a rollback usually does not help. The StatefulSet
     waits for the stuck pod before it looks at revisions (kubernetes#67250).
     """
-    if (seconds := run.controller.aborts_after) is not None:
+    if (seconds := run.controller.abort_after_seconds) is not None:
         return _simulate_abort(run, seconds)
     rollout = run.rollout
     pods_at_start = run.world.initial.store.pods_of_workload(run.owner)
-    # Only an operator's workload has `members`.
-    if old.members and not all(live.node for live in pods_at_start):
+    # Only an operator's workload has `direct_pod_owners`.
+    if old.direct_pod_owners and not all(live.node for live in pods_at_start):
         return None  # its operator may be in a rollout, and the spec before that is unknown
 
     target = ""
-    if is_under_way(old, rollout.snapshot) and not old.update_state:
+    if is_under_way(old, rollout.snapshot) and not old.unfinished_update_text:
         previous = previous_revision(old, rollout.snapshot)
         if previous is None or not old.with_templates_in(previous).template.spec.containers:
             return None
@@ -55,7 +55,7 @@ def simulate_undo(run: SimulatedRollout, old: Rollable) -> Undo | None:
     is_restart = not target and only_restarts(old, latest)
     action = "undoing the restart" if is_restart else "restoring the old template"
     if rolled_back.succeeds:
-        return Undo(helps=True, message=f"{action} lets it complete again", target=target)
+        return Undo(helps=True, message=f"{action} lets it complete again", target_revision=target)
     return _explain_failed_undo(run, rolled_back, old, action, target)
 
 
@@ -64,14 +64,14 @@ def _explain_failed_undo(
 ) -> Undo | None:
     """Explain why the rollback to `old` gets stuck too; None if that is not certain.
 
-    `action` names the rollback in the message, and `target` is the value of `Undo.target`.
+    `action` names the rollback in the message, and `target` is the value of `Undo.target_revision`.
     """
     # With an unfinished update, `old` is not the stable version to which users would return.
-    if rolled_back.world.not_checked or old.update_state:
+    if rolled_back.world.not_checked or old.unfinished_update_text:
         return None
     reason = describe(rolled_back).reason
     # After the rollback, the "old" pods are those of the revision that got stuck.
-    not_ready = rolled_back.not_ready
+    not_ready = rolled_back.unavailable_pods
     keeps_stuck_pod = bool(not_ready) and not_ready[0] in rolled_back.old_pods
     is_stuck_stateful_set = keeps_stuck_pod and old.has_ordinals
     if not is_stuck_stateful_set and run.rollout.changes_other_objects(run.result):
@@ -86,7 +86,7 @@ def _explain_failed_undo(
         remedy = "be deleted by hand, or get room" if needs_deletion else "get room"
         reason = f"{relative_name(key, old.namespace)} must {remedy}"
     message = f"{action} does not help: {reason}"
-    return Undo(helps=False, message=message, needs_deletion=needs_deletion, target=target)
+    return Undo(helps=False, message=message, needs_deletion=needs_deletion, target_revision=target)
 
 
 def _simulate_abort(run: SimulatedRollout, seconds: int) -> Undo:
@@ -94,10 +94,12 @@ def _simulate_abort(run: SimulatedRollout, seconds: int) -> Undo:
     rollout = replace(run.rollout, through_abort=True)
     aborted = rollout.simulate(run.choices.repeat())
     ready = sum(live.active and live.ready for live in aborted.old_pods)
-    helps = ready >= aborted.wanted
-    result = "all old pods run" if helps else f"only {ready} of {aborted.wanted} old pods run"
+    helps = ready >= aborted.desired_count
+    result = (
+        "all old pods run" if helps else f"only {ready} of {aborted.desired_count} old pods run"
+    )
     message = (
         f"after {format_duration(seconds)} without progress it is aborted "
         f"(progressDeadlineAbort), and then {result}"
     )
-    return Undo(helps, message, abort=as_sentence(message))
+    return Undo(helps, message, abort_sentence=as_sentence(message))

@@ -120,7 +120,7 @@ class NoPodSlot(LacksRoom):
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
         # Pod slots must be the scarcest resource, and be used up on all nodes that lack room.
-        if shortage is None or shortage.resource != PODS or not shortage.short_everywhere:
+        if shortage is None or shortage.resource != PODS or not shortage.short_on_all_nodes:
             return None
         node = evidence.cluster.nodes[shortage.closest_node]
         limit = node.allocatable.get(PODS, 0)
@@ -209,14 +209,14 @@ class AutoscalerHeldBack(LacksRoom):
         scale_up = evidence.scale_up if shortage is not None else None
         if shortage is None or scale_up is None or scale_up.obstacle is None:
             return None
-        if scale_up.event and scale_up.obstacle is Obstacle.LIMIT and shortage.too_small:
+        if scale_up.event and scale_up.obstacle is Obstacle.LIMIT and shortage.are_nodes_too_small:
             # The pod is too large for the existing nodes, and the autoscaler's event does not show
             # that the group at its limit has larger ones.
             return None
         return cls(shortage.resource, scale_up.autoscaler, scale_up.obstacle.value)
 
     def describe_lack(self, evidence: Evidence) -> str:
-        if shortage_of(evidence).too_small:
+        if shortage_of(evidence).are_nodes_too_small:
             return describe_nodes_without_room(evidence, "is too small", "are too small")
         return describe_lacking_nodes(evidence)
 
@@ -236,7 +236,7 @@ class AutoscalerHeldBack(LacksRoom):
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         # Only with these obstacles may the autoscaler itself be broken, and worth investigating.
         if self.obstacle in (Obstacle.NOT_READY, Obstacle.FAULT):
-            yield Need(NeedKind.NODE, self.autoscaler, certain=False)
+            yield Need(NeedKind.NODE, self.autoscaler, is_expected_on_nodes=False)
 
 
 def scale_up_of(evidence: Evidence) -> ScaleUpReport:

@@ -40,7 +40,7 @@ def missing_plugin_remarks(need: Need, evidence: Evidence) -> Iterator[Remark]:
 
     `need` names the resource or driver, and the nodes that do not report it.
     """
-    actor = evidence.actor(need)
+    actor = evidence.find_actor(need)
     daemon_set = actor.program.workload if actor.program is not None else None
     if daemon_set is None or not daemon_set.one_per_node:
         return

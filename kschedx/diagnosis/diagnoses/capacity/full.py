@@ -6,7 +6,7 @@ the scarcest one. A class's `describe_lack` is the clause for the answer's first
 "all 3 nodes have too little free cpu", and `shared_reason` is that for a list of many pods. `rows`
 are the labelled lines of the answer, and `remarks` are extra sentences for --details.
 
-A shortage's `short_everywhere` has the resources that all of its nodes lack. It is `too_small` if
+A shortage's `short_on_all_nodes` has the resources that all of its nodes lack. It is `are_nodes_too_small` if
 every node would lack room even with only its DaemonSets' pods.
 """
 
@@ -69,7 +69,7 @@ class RoomReserved(LacksRoom):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if (shortage := evidence.shortage) is None:
             return None
-        for node in evidence.cluster.nominated:
+        for node in evidence.cluster.nominated_pods:
             lacking = shortage.lacking_on(node)
             nominees = reserving_pods(node, evidence.attempt.pod, evidence.cluster)
             if not nominees or not lacking or PODS in lacking:
@@ -91,7 +91,7 @@ class RoomReserved(LacksRoom):
         cluster = evidence.cluster
         node = cluster.nodes.get(pod.pod.status.nominated_node_name)
         # A pod with a `placement` has a node already, so its nomination no longer counts.
-        if node is None or not evidence.replayed or evidence.placement or pod.terminating:
+        if node is None or not evidence.was_replayed or evidence.placement or pod.terminating:
             return
         # A nomination keeps the room only from pods of the same or a lower priority.
         others = [
@@ -117,13 +117,13 @@ class RoomReserved(LacksRoom):
         return f"the free room on {self.node} is reserved for {name_pods(self.pods, evidence)}"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
-        free = evidence.unit(self.resource).amount(
+        free = evidence.display_unit(self.resource).format_with_noun(
             evidence.cluster.nodes[self.node].free(self.resource)
         )
         pods = inflect(len(self.pods), "a nominated pod", f"{len(self.pods)} nominated pods")
         yield from needs_rows([self.resource], evidence)
         text = f"{free} on {self.node}, held for {pods} of the same or a higher priority"
-        yield Row(Label.FREE, text, is_computed=True)
+        yield Row(Label.FREE, text, is_from_simulation=True)
 
     def short_resource(self, evidence: Evidence) -> tuple[str, str]:
         return self.node, self.resource
@@ -184,14 +184,18 @@ class DaemonNodeFull(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
-        if shortage is None or not is_one_per_node(evidence.pod) or shortage.too_small:
+        if shortage is None or not is_one_per_node(evidence.pod) or shortage.are_nodes_too_small:
             return None
         is_tied_to_one_node = len(evidence.attempt.traces) == 1  # only one node was checked
         return cls(shortage.resource, shortage.closest_node) if is_tied_to_one_node else None
 
     def describe_lack(self, evidence: Evidence) -> str:
         # An answer about a planned change has not mentioned a pod that "its" could refer to.
-        node = f"node {self.node}" if evidence.planned else f"its node, {self.node},"
+        node = (
+            f"node {self.node}"
+            if evidence.is_from_unapplied_manifest
+            else f"its node, {self.node},"
+        )
         return f"{node} has {describe_shortage(shortage_of(evidence), evidence)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -246,21 +250,21 @@ class ResourceUsedUp(LacksRoom):
         shortage = evidence.shortage
         if (
             shortage is None
-            or not shortage.short_everywhere
+            or not shortage.short_on_all_nodes
             or not is_extended_resource(shortage.resource)
         ):
             return None
         resource = shortage.resource
-        return cls(resource, shortage.need(resource), shortage.most_free(resource))
+        return cls(resource, shortage.requested_amount(resource), shortage.most_free(resource))
 
     def _describe_free(self, evidence: Evidence) -> str:
         """Return words such as "no free GPUs" or "too few free GPUs"."""
-        return f"{'too few' if self.most_free else 'no'} free {evidence.unit(self.resource).noun}"
+        return f"{'too few' if self.most_free else 'no'} free {evidence.display_unit(self.resource).noun}"
 
     def _describe_gpu_model(self, evidence: Evidence) -> str:
         """Return words such as " of model T4", if all of the nodes have that one model of GPU."""
         # If the sentence already names the nodes by a label's value, the model is left out.
-        if evidence.scope_has_label_value or not evidence.unit(self.resource).is_gpu:
+        if evidence.scope_has_label_value or not evidence.display_unit(self.resource).is_gpu:
             return ""
         nodes = [evidence.cluster.nodes[name] for name in shortage_of(evidence).nodes]
         for key in GPU_MODEL_LABELS:
@@ -273,9 +277,9 @@ class ResourceUsedUp(LacksRoom):
         shortage = shortage_of(evidence)
         model = self._describe_gpu_model(evidence)
         lack = f"{self._describe_free(evidence)}{model}"
-        size = shortage.allocatable(self.resource)
+        size = shortage.largest_allocatable(self.resource)
         if len(shortage.nodes) == 1 and size > 1 and not self.most_free:
-            lack = f"none of its {evidence.unit(self.resource).amount(size)}{model} free"
+            lack = f"none of its {evidence.display_unit(self.resource).format_with_noun(size)}{model} free"
         return describe_nodes_without_room(evidence, f"has {lack}", f"have {lack}")
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -300,12 +304,16 @@ def _scattered_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     """
     resource = shortage.resource
     total = shortage.total_free(shortage.resource)
-    if not shortage.is_mixed and resource not in (CPU, MEMORY) and total >= shortage.need(resource):
+    if (
+        not shortage.differs_by_node
+        and resource not in (CPU, MEMORY)
+        and total >= shortage.requested_amount(resource)
+    ):
         text = (
-            f"{evidence.unit(resource).amount(total)} on {len(shortage.nodes)} nodes together, "
+            f"{evidence.display_unit(resource).format_with_noun(total)} on {len(shortage.nodes)} nodes together, "
             "but a pod needs all of its request on one"
         )
-        yield Row(Label.FREE, text, is_computed=True)
+        yield Row(Label.FREE, text, is_from_simulation=True)
 
 
 def _competitor_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
@@ -323,7 +331,7 @@ def _competitor_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
         if _may_use_any(pods[0].pod, nodes):
             requests += (other.requests[resource] for other in pods)
     if len(requests) > MAX_NAMES_LISTED:
-        total = evidence.unit(resource).amount(sum(requests), needed=True)
+        total = evidence.display_unit(resource).format_with_noun(sum(requests), needed=True)
         yield Row(Label.NEEDS, f"{len(requests)} other pods wait too, for {total} in all")
 
 
@@ -363,7 +371,7 @@ class NodesFull(LacksRoom):
         if (shortage := evidence.shortage) is None:
             return None
         resource = shortage.resource
-        return cls(resource, shortage.need(resource), shortage.most_free(resource))
+        return cls(resource, shortage.requested_amount(resource), shortage.most_free(resource))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -391,12 +399,12 @@ class NodesFull(LacksRoom):
         yield from _competitor_rows(shortage, evidence)
         if defaults := limit_range_filling_node(shortage, evidence):
             limit_range, amount = defaults
-            unit = evidence.unit(self.resource)
+            unit = evidence.display_unit(self.resource)
             node = evidence.cluster.nodes[shortage.closest_node]
             yield Row(
                 Label.WHY,
-                f"defaults of {limit_range} make up {unit.number(amount)} of the "
-                f"{unit.number(node.requested[self.resource])} in use on {node.name}",
+                f"defaults of {limit_range} make up {unit.format_number(amount)} of the "
+                f"{unit.format_number(node.requested[self.resource])} in use on {node.name}",
             )
 
 
@@ -415,12 +423,12 @@ def limit_range_filling_node(shortage: Shortage, evidence: Evidence) -> tuple[st
         where = "" if pod.namespace == evidence.pod.namespace else f" in namespace {pod.namespace}"
         for origin in request_origins(pod.pod, resource, evidence.snapshot):
             if origin.source is Source.LIMIT_RANGE:
-                amount_by_limit_range[f"{origin.actor}{where}"] += origin.added
+                amount_by_limit_range[f"{origin.source_text}{where}"] += origin.added_amount
     if not amount_by_limit_range:
         return None
     limit_range, amount = amount_by_limit_range.most_common(1)[0]
     requested = node.requested.get(resource, 0)
-    missing = shortage.need(resource) + requested - node.allocatable.get(resource, 0)
+    missing = shortage.requested_amount(resource) + requested - node.allocatable.get(resource, 0)
     return (limit_range, amount) if amount > missing and amount * 2 >= requested else None
 
 
@@ -431,20 +439,20 @@ def _victim_remarks(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     Another names the PodDisruptionBudgets that the evictions would violate.
     """
     preemption = attempt.preemption
-    if preemption is None or not preemption.nominated:
+    if preemption is None or not preemption.nominatable_nodes:
         return
-    chosen = preemption.candidates[preemption.nominated[0]]
-    if chosen.equivalent_pods:
-        names = [pod.key for pod in chosen.equivalent_pods]
+    chosen = preemption.candidates[preemption.nominatable_nodes[0]]
+    if chosen.alternative_victims:
+        names = [pod.key for pod in chosen.alternative_victims]
         yield make_remark(
             "victims-are-open",
             f"{join_names(names)} may be evicted instead: equal priority and start time",
-            *(pod.pod for pod in chosen.equivalent_pods),
+            *(pod.pod for pod in chosen.alternative_victims),
             node=chosen.node,
         )
-    if not chosen.violations:
+    if not chosen.budget_violation_count:
         return
-    violated = sorted({key for keys in chosen.violated.values() for key in keys})
+    violated = sorted({key for keys in chosen.violated_budgets_by_victim.values() for key in keys})
     budgets = {key: cluster.snapshot.all(PodDisruptionBudget)[key] for key in violated}
     allowed = join_names([_describe_budget(key, budget) for key, budget in budgets.items()])
     message = (
@@ -456,7 +464,7 @@ def _victim_remarks(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
         message,
         *budgets.values(),
         node=chosen.node,
-        violations=chosen.violations,
+        violations=chosen.budget_violation_count,
         disruptions_allowed={
             key: budget.status.disruptions_allowed for key, budget in budgets.items()
         },
@@ -478,9 +486,9 @@ def _equal_priority_remarks(attempt: Attempt, cluster: ClusterView) -> Iterator[
 
     This applies only to a pod that is restricted to specific nodes, such as a DaemonSet pod.
     """
-    if attempt.narrowed_to is None or attempt.preemption is None:
+    if attempt.prefilter_node_names is None or attempt.preemption is None:
         return
-    names = attempt.preemption.no_victims
+    names = attempt.preemption.nodes_without_victims
     pod_priority = attempt.pod.priority
     nodes = [cluster.nodes[name] for name in names]
     priorities = [pod.priority for node in nodes for pod in node.pods]

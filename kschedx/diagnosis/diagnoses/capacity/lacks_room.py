@@ -43,7 +43,7 @@ def describe_nodes_without_room(evidence: Evidence, singular: str, plural: str) 
     shortage = shortage_of(evidence)
     count = len(shortage.nodes)
     predicate = inflect(count, singular, plural)
-    if others := shortage.others:
+    if others := shortage.other_rejection_groups:
         why = describe_obstacle(others, evidence) if _headline_covers_other_nodes(evidence) else ""
         nodes = name_or_count_nodes(shortage.nodes, evidence)
         if why:
@@ -71,23 +71,23 @@ def _headline_covers_other_nodes(evidence: Evidence) -> bool:
     It does so only if that takes few words, and there is no autoscaler to report on.
     """
     return evidence.scale_up is None and bool(
-        describe_obstacle(shortage_of(evidence).others, evidence)
+        describe_obstacle(shortage_of(evidence).other_rejection_groups, evidence)
     )
 
 
 def describe_shortage(shortage: Shortage, evidence: Evidence) -> str:
     """Return what the nodes lack, such as "too little free cpu" or "no free pod slot"."""
-    if shortage.short_everywhere == (PODS,):
+    if shortage.short_on_all_nodes == (PODS,):
         return "no free pod slot"
-    names = shortage.short_everywhere or shortage.resources
-    if shortage.short_everywhere and is_extended_resource(shortage.resource):
+    names = shortage.short_on_all_nodes or shortage.resources
+    if shortage.short_on_all_nodes and is_extended_resource(shortage.resource):
         # Name only the GPUs, for example: the pods that hold them also hold the cpu.
         names = (shortage.resource,)
-    nouns = ["pod slots" if name == PODS else evidence.unit(name).noun for name in names]
-    are_countable = all(name == PODS or evidence.unit(name).is_gpu for name in names)
+    nouns = ["pod slots" if name == PODS else evidence.display_unit(name).noun for name in names]
+    are_countable = all(name == PODS or evidence.display_unit(name).is_gpu for name in names)
     few = "few" if are_countable else "little"
     # If no resource is short on every node, each node lacks one or another.
-    conjunction = "and" if shortage.short_everywhere else "or"
+    conjunction = "and" if shortage.short_on_all_nodes else "or"
     return f"too {few} free {join_few_names(nouns, conjunction)}"
 
 
@@ -111,25 +111,29 @@ class LacksRoom(Diagnosis):
         lack = self.describe_lack(evidence)
         scale_up = evidence.scale_up
         if scale_up is not None and scale_up.adds:
-            if scale_up.has_joined:
+            if scale_up.has_node_registered:
                 return f"{lack}, but a new node has joined and is still starting"
             return f"{lack}, but {scale_up.autoscaler} {scale_up.verb} a node"
         refusal = self.why_no_new_node(evidence)
         if not refusal:
             return lack
         # With `others`, `describe_lack` has two clauses already, so use a shorter one.
-        if shortage_of(evidence).others:
+        if shortage_of(evidence).other_rejection_groups:
             return f"no usable node has room for it, and {refusal}"
         return f"{lack}, and {refusal}"
 
     def why_no_new_node(self, evidence: Evidence) -> str:
         """Return a clause on why the autoscaler adds no node; empty if that is not the problem."""
         scale_up = evidence.scale_up
-        # The autoscaler's own event may blame a `taint`, or a `mismatch`: requirements of the pod
+        # The autoscaler's own event may blame a `taint_text`, or a `unmet_requirements_text`: requirements of the pod
         # that no node group meets. Both are words, and empty if the event does not say so.
-        if scale_up is not None and scale_up.event is not None and scale_up.event.taint:
-            return f"{scale_up.autoscaler} adds no node because of {scale_up.event.taint}"
-        if scale_up is not None and scale_up.event is not None and scale_up.event.mismatch:
+        if scale_up is not None and scale_up.event is not None and scale_up.event.taint_text:
+            return f"{scale_up.autoscaler} adds no node because of {scale_up.event.taint_text}"
+        if (
+            scale_up is not None
+            and scale_up.event is not None
+            and scale_up.event.unmet_requirements_text
+        ):
             return f"no autoscaled {scale_up.group_noun} suits it"
         return refusal_clause(evidence)
 
@@ -162,7 +166,11 @@ class LacksRoom(Diagnosis):
     def short_resource(self, evidence: Evidence) -> tuple[str, str] | None:
         shortage = shortage_of(evidence)
         # List no users for pod slots, for nodes that are too small anyway, or if there is only one.
-        if self.resource == PODS or shortage.too_small or _has_one_user(shortage, evidence):
+        if (
+            self.resource == PODS
+            or shortage.are_nodes_too_small
+            or _has_one_user(shortage, evidence)
+        ):
             return None
         return shortage.closest_node, self.resource
 
@@ -170,8 +178,8 @@ class LacksRoom(Diagnosis):
 def _volume_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield where the pod must run because of a volume, if a node cannot reach that volume."""
     causes: list[VolumeOutOfReach | VolumeInOtherZone] = [
-        *evidence.causes.examples(VolumeOutOfReach),
-        *evidence.causes.examples(VolumeInOtherZone),
+        *evidence.causes.distinct_causes(VolumeOutOfReach),
+        *evidence.causes.distinct_causes(VolumeInOtherZone),
     ]
     if causes:
         place = VolumeLocation.of(causes[0], evidence.snapshot)
@@ -180,7 +188,7 @@ def _volume_rows(evidence: Evidence) -> Iterator[Row]:
 
 def _has_one_user(shortage: Shortage, evidence: Evidence) -> bool:
     """Return whether the only node that lacks room has a single pod that uses the resource."""
-    if len(shortage.nodes) > 1 or evidence.cluster.nominated.get(shortage.closest_node):
+    if len(shortage.nodes) > 1 or evidence.cluster.nominated_pods.get(shortage.closest_node):
         return False
     pods = evidence.cluster.nodes[shortage.closest_node].pods
     return sum(bool(pod.requests.get(shortage.resource)) for pod in pods) == 1

@@ -6,9 +6,9 @@ LimitRange or a webhook. Both read `evidence.shortage`, which says what the pod'
 `describe_lack` is the clause for the answer's first sentence, and `shared_reason` that for a list
 of many pods. Amounts are in millicores for cpu, and in bytes for memory.
 
-A shortage's `short_everywhere` has the resources that all of its nodes lack, and its `others` the
-usable nodes that reject the pod for another cause. It is `too_small` if every node would lack room
-even with only its DaemonSets' pods, and `exceeds_all` asks the same about one resource.
+A shortage's `short_on_all_nodes` has the resources that all of its nodes lack, and its `other_rejection_groups` the
+usable nodes that reject the pod for another cause. It is `are_nodes_too_small` if every node would lack room
+even with only its DaemonSets' pods, and `exceeds_every_node` asks the same about one resource.
 """
 
 from collections.abc import Iterator, Sequence
@@ -118,7 +118,7 @@ class PodTooLarge(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
-        if shortage is None or not shortage.too_small or shortage.resource == PODS:
+        if shortage is None or not shortage.are_nodes_too_small or shortage.resource == PODS:
             return None
         return cls.of(shortage, shortage.resource)
 
@@ -126,7 +126,12 @@ class PodTooLarge(LacksRoom):
     def of(cls, shortage: Shortage, resource: str) -> Self:
         """Return the diagnosis for one of the resources that the nodes lack."""
         usable = shortage.most_usable(resource)
-        return cls(resource, shortage.need(resource), shortage.allocatable(resource), usable)
+        return cls(
+            resource,
+            shortage.requested_amount(resource),
+            shortage.largest_allocatable(resource),
+            usable,
+        )
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -144,18 +149,18 @@ class PodTooLarge(LacksRoom):
     def describe_lack(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
         # Name no resource if some nodes have another cause, or are too small for another resource.
-        if shortage.others or not shortage.exceeds_all(self.resource):
+        if shortage.other_rejection_groups or not shortage.exceeds_every_node(self.resource):
             return describe_nodes_without_room(
                 evidence, "is too small for it", "are too small for it"
             )
         oversized = [
             name
-            for name in shortage.short_everywhere
-            if name != PODS and shortage.exceeds_all(name)
+            for name in shortage.short_on_all_nodes
+            if name != PODS and shortage.exceeds_every_node(name)
         ]
-        nouns = [evidence.unit(name).noun_for(1) for name in oversized]
+        nouns = [evidence.display_unit(name).noun_for(1) for name in oversized]
         if self._is_due_to_revision(oversized, evidence):
-            resources = join_names([evidence.unit(name).noun for name in oversized])
+            resources = join_names([evidence.display_unit(name).noun for name in oversized])
             return (
                 f"the new revision requests more {resources} than "
                 f"any node{evidence.node_scope_text} can offer"
@@ -163,7 +168,7 @@ class PodTooLarge(LacksRoom):
         # With a clause on the autoscaler as well, the size would make the sentence too long.
         has_one_size_to_name = oversized == [self.resource] and self.requested > self.largest
         if has_one_size_to_name and not refusal_clause(evidence):
-            size = evidence.unit(self.resource).amount(self.largest)
+            size = evidence.display_unit(self.resource).format_with_noun(self.largest)
             return describe_nodes_without_room(
                 evidence,
                 f"has {size}, less than it requests",
@@ -182,30 +187,30 @@ class PodTooLarge(LacksRoom):
 
     def shared_reason(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
-        if shortage.others or not shortage.exceeds_all(self.resource):
+        if shortage.other_rejection_groups or not shortage.exceeds_every_node(self.resource):
             return "it is too large for the nodes that it can use"
         nodes = evidence.cluster.nodes
         has_larger_excluded_node = any(
             nodes[node].allocatable.get(self.resource, 0) > self.largest
-            for group in evidence.funnel.excluded
+            for group in evidence.funnel.excluded_groups
             for node in group.nodes
         )
-        unit = evidence.unit(self.resource)
+        unit = evidence.display_unit(self.resource)
         node = f"the largest {'usable ' if has_larger_excluded_node else ''}node"
-        size = unit.number(self.largest)
+        size = unit.format_number(self.largest)
         if self.requested <= self.largest:
-            size = f"{unit.number(self.usable)} beside its DaemonSets"
-        return f"it requests {unit.amount(self.requested, needed=True)}, and {node} has {size}"
+            size = f"{unit.format_number(self.usable)} beside its DaemonSets"
+        return f"it requests {unit.format_with_noun(self.requested, needed=True)}, and {node} has {size}"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = shortage_of(evidence)
         yield from room_rows(evidence)
-        if shortage.short_everywhere == (self.resource,):
+        if shortage.short_on_all_nodes == (self.resource,):
             free = shortage.most_free(self.resource)
             if 0 < free < self.usable * _LOW_FREE_SHARE:
-                now = evidence.unit(self.resource).amount(free)
+                now = evidence.display_unit(self.resource).format_with_noun(free)
                 text = f"at most {now} beside the running pods"
-                yield Row(Label.FREE, text, is_computed=True)
+                yield Row(Label.FREE, text, is_from_simulation=True)
         if (proven := self.request_used_before(evidence)) is not None:
             has_several_containers = len(evidence.pod.spec.containers) > 1
             whose = f" for container {proven.container}" if has_several_containers else ""
@@ -273,7 +278,7 @@ class PodTooLarge(LacksRoom):
             return []
         shortage = shortage_of(evidence)
         requests = [first]
-        for resource in shortage.short_everywhere:
+        for resource in shortage.short_on_all_nodes:
             if resource == self.resource:
                 continue
             if request := self.of(shortage, resource)._find_wrong_unit(evidence):
@@ -331,7 +336,7 @@ def _growth_of_request(resource: str, evidence: Evidence) -> int:
 
 def _request_remarks(pod: PodView, causes: CauseIndex) -> Iterator[Remark]:
     """Yield remarks if a VerticalPodAutoscaler or an init container sets a lacking request."""
-    lacking = {cause.resource for cause in causes.examples(InsufficientResource)}
+    lacking = {cause.resource for cause in causes.distinct_causes(InsufficientResource)}
     updates = VpaUpdates.of(pod.pod)
     autoscaler = updates.autoscaler
     container_names = [container.name for container in pod.pod.spec.containers]
@@ -405,27 +410,27 @@ class RequestRaised(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
-        if shortage is None or shortage.others or not shortage.short_everywhere:
+        if shortage is None or shortage.other_rejection_groups or not shortage.short_on_all_nodes:
             return None
         resource = shortage.resource
-        if resource not in KUBELET_RESOURCES or not shortage.allocatable(resource):
+        if resource not in KUBELET_RESOURCES or not shortage.largest_allocatable(resource):
             return None
         origin = request_origin(evidence.pod, resource, evidence.snapshot)
         if origin is None or resource_request(evidence.attempt.pod, resource).init_container:
             return None
-        need = shortage.need(resource)
-        size = shortage.allocatable(resource)
-        if shortage.exceeds_all(resource):
-            is_suspect = need - origin.added <= size
+        need = shortage.requested_amount(resource)
+        size = shortage.largest_allocatable(resource)
+        if shortage.exceeds_every_node(resource):
+            is_suspect = need - origin.added_amount <= size
         else:
             # The nodes are only full. A small increase, such as a sidecar's, is not to blame then.
-            is_large = origin.added * _LARGE_SHARE >= size
-            is_suspect = is_large and need - origin.added <= shortage.most_free(resource)
+            is_large = origin.added_amount * _LARGE_SHARE >= size
+            is_suspect = is_large and need - origin.added_amount <= shortage.most_free(resource)
         if not is_suspect:
             return None
-        if _growth_of_request(resource, evidence) > origin.added:
+        if _growth_of_request(resource, evidence) > origin.added_amount:
             return None  # the workload's own last change has added more
-        diagnosis = cls(resource, need, origin.source.value, origin.name, origin.added)
+        diagnosis = cls(resource, need, origin.source.value, origin.name, origin.added_amount)
         return (
             diagnosis
             if gets_further(repair_of_raised_request(origin, resource), evidence)
@@ -439,13 +444,11 @@ class RequestRaised(LacksRoom):
         return origin
 
     def describe_lack(self, evidence: Evidence) -> str:
-        limit = "size" if shortage_of(evidence).exceeds_all(self.resource) else "free room"
+        limit = "size" if shortage_of(evidence).exceeds_every_node(self.resource) else "free room"
         return (
-            f"{self.origin_of_request(evidence).actor} raises its {self.resource} request "
+            f"{self.origin_of_request(evidence).source_text} raises its {self.resource} request "
             f"beyond the {limit} of any node{evidence.node_scope_text}"
         )
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return (
-            f"{self.origin_of_request(evidence).actor} raises its {self.resource} request too high"
-        )
+        return f"{self.origin_of_request(evidence).source_text} raises its {self.resource} request too high"

@@ -73,7 +73,7 @@ class DevicesUnhealthy(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         offered = f"only {self.healthy}" if self.healthy else "none"
-        total = evidence.unit(self.resource).amount(self.capacity)
+        total = evidence.display_unit(self.resource).format_with_noun(self.capacity)
         return f"the kubelet of {self.node} offers {offered} of its {total}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -85,7 +85,7 @@ class DevicesUnhealthy(Diagnosis):
         return _unknown_instead_of_stays(super().outlook(evidence))
 
     def needs(self, evidence: Evidence) -> tuple[Need]:
-        return (Need(NeedKind.RESOURCE, self.resource, (self.node,), certain=False),)
+        return (Need(NeedKind.RESOURCE, self.resource, (self.node,), is_expected_on_nodes=False),)
 
 
 def _unknown_instead_of_stays(outlook: Outlook | None) -> Outlook | None:
@@ -162,10 +162,10 @@ class ResourceMissing(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
-        if shortage is None or not shortage.short_everywhere or shortage.resource == PODS:
+        if shortage is None or not shortage.short_on_all_nodes or shortage.resource == PODS:
             return None
         resource = shortage.resource
-        if shortage.allocatable(resource):
+        if shortage.largest_allocatable(resource):
             return None  # a node does have some of it
         nodes = [evidence.cluster.nodes[name] for name in shortage.nodes]
         similar = _similar_resource(resource, nodes)
@@ -185,12 +185,15 @@ class ResourceMissing(LacksRoom):
         """Return the device plugin that should publish the resource, with its state."""
         nodes = self.hardware or tuple(shortage_of(evidence).nodes)
         is_selected = (
-            evidence.pod.spec.node_selector and nodes[0] in evidence.target_pools.access.selected
+            evidence.pod.spec.node_selector
+            and nodes[0] in evidence.target_pools.node_access.selected
         )
         # A plugin that avoids these nodes is at fault only if they are meant to have the devices.
         should_have_devices = bool(self.hardware or len(evidence.cluster.nodes) == 1 or is_selected)
-        need = Need(NeedKind.RESOURCE, self.resource, nodes, certain=should_have_devices)
-        return evidence.actor(need)
+        need = Need(
+            NeedKind.RESOURCE, self.resource, nodes, is_expected_on_nodes=should_have_devices
+        )
+        return evidence.find_actor(need)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         # The plugin is no suspect if the name is wrong, or if the pod will get a node by waiting.
@@ -201,7 +204,7 @@ class ResourceMissing(LacksRoom):
         ):
             actor = self.actor(evidence)
             # A plugin is right to have no pod on nodes that are not meant to have the devices.
-            if actor.need.certain or not actor.lacks_pod:
+            if actor.need.is_expected_on_nodes or not actor.lacks_pod:
                 yield actor.need
 
     @classmethod
@@ -226,11 +229,13 @@ class ResourceMissing(LacksRoom):
             )
 
     def describe_lack(self, evidence: Evidence) -> str:
-        if shortage_of(evidence).others:  # some usable nodes reject the pod for another cause
+        if shortage_of(
+            evidence
+        ).other_rejection_groups:  # some usable nodes reject the pod for another cause
             return describe_nodes_without_room(
                 evidence, f"has no {self.resource}", f"have no {self.resource}"
             )
-        scope = evidence.node_scope_text if evidence.funnel.excluded else ""
+        scope = evidence.node_scope_text if evidence.funnel.excluded_groups else ""
         return f"no node{scope} has {self.resource}"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -250,7 +255,7 @@ class ResourceMissing(LacksRoom):
             nodes = join_few_names(self.hardware)
             yield Row(Label.FOUND, f"the hardware on {nodes}, going by labels, taints or status")
         if actor.state is ActorState.READY:
-            pod = f"the device plugin's pod {evidence.name(self.plugin)} on {actor.node}"
+            pod = f"the device plugin's pod {evidence.relative_name(self.plugin)} on {actor.node}"
             yield Row(Label.FOUND, f"{pod} is Ready, but publishes no such device")
         elif actor.state is ActorState.ABSENT:
             yield Row(Label.FOUND, f"no sign of {actor.name}, which publishes that resource")
@@ -274,7 +279,7 @@ class ResourceMissing(LacksRoom):
         if self.similar or not self.hardware:
             return super().repair(evidence)
         # Assume that the nodes with the hardware publish as much as the pod needs.
-        need = format_exact(self.resource, shortage_of(evidence).need(self.resource))
+        need = format_exact(self.resource, shortage_of(evidence).requested_amount(self.resource))
         nodes = (evidence.cluster.nodes[name].node for name in self.hardware)
         offering = tuple(node.with_capacity(self.resource, need) for node in nodes)
         return Repair(

@@ -61,7 +61,9 @@ class DeviceClaimNotCreated(Diagnosis):
             if isinstance(cause, devices.DeviceClaimPending):
                 templates = snapshot.all(ResourceClaimTemplate).values()
                 names = sorted(item.name for item in templates if item.namespace == namespace)
-                exists = cause.template in names if snapshot.read(ResourceClaimTemplate) else None
+                exists = (
+                    cause.template in names if snapshot.was_read(ResourceClaimTemplate) else None
+                )
                 similar = [] if exists else closest_names(cause.template, names, 1)
                 yield cls(cause.template, exists, similar[0] if similar else "")
 
@@ -127,7 +129,7 @@ class DeviceClassMissing(Diagnosis):
         return None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        where = f"request {self.request} of claim {evidence.name(self.claim)}"
+        where = f"request {self.request} of claim {evidence.relative_name(self.claim)}"
         yield Row(Label.NEEDS, f"that class for {where}")
         yield Row(Label.FOUND, join_few_names(self.classes) or "no DeviceClass at all")
 
@@ -167,7 +169,7 @@ class DeviceSelectorFails(Diagnosis):
         return f"a device selector of {whose} {'fails' if self.device else 'is not valid'}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        whose = "" if self.device_class else f" of claim {evidence.name(self.claim)}"
+        whose = "" if self.device_class else f" of claim {evidence.relative_name(self.claim)}"
         device = f" for device {self.device}" if self.device else ""
         text = f'selector {self.selector}{whose} fails{device} with "{self.error}"'
         yield Row(Label.WHY, text)
@@ -203,13 +205,13 @@ class DevicesOutOfReach(Diagnosis):
         return None if cause is None else cls(cause.claim, cause.where, cause.pods)
 
     def reason(self, evidence: Evidence) -> str:
-        claim = evidence.name(self.claim)
+        claim = evidence.relative_name(self.claim)
         where = join_few_names(self.where, "or")
         return f"its claim {claim} has its devices on {where}, which it cannot use"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.pods:
-            pods = noun_and_names("pod", [evidence.name(pod) for pod in self.pods])
+            pods = noun_and_names("pod", [evidence.relative_name(pod) for pod in self.pods])
             yield Row(Label.USED_BY, pods)
 
     def outlook(self, evidence: Evidence) -> Outlook:
@@ -250,7 +252,7 @@ class DeviceClaimUnusable(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         cause = _unusable_claim_cause(evidence)
         assert cause is not None
-        return cause.describe(f"ResourceClaim {evidence.name(self.claim)}")
+        return cause.describe(f"ResourceClaim {evidence.relative_name(self.claim)}")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return None if self.cause in _TEMPORARY_CAUSE_CODES else STAYS
@@ -261,7 +263,7 @@ def _unusable_claim_cause(evidence: Evidence) -> devices.DeviceClaimCause | None
 
     It can be the first early cause, the scheduler's error, or the cause on all usable nodes.
     """
-    if evidence.attempt.winners:  # the pod fits a node
+    if evidence.attempt.best_nodes:  # the pod fits a node
         return None
     node_causes = evidence.common_causes(devices.DeviceClaimCause).values()
     # DevicesElsewhere has a diagnosis of its own, `DevicesOutOfReach`.
@@ -287,7 +289,7 @@ class DeviceClaimFull(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        full = _full_claims(evidence) if evidence.attempt.winners else {}
+        full = _full_claims(evidence) if evidence.attempt.best_nodes else {}
         return cls(next(iter(full))) if full else None
 
     @classmethod
@@ -298,7 +300,7 @@ class DeviceClaimFull(Diagnosis):
             yield make_remark("device-claim-full", message, claim, claim=key, pod_count=users)
 
     def reason(self, evidence: Evidence) -> str:
-        claim = evidence.name(self.claim)
+        claim = evidence.relative_name(self.claim)
         return f"its claim {claim} is already used by {_MAX_PODS_PER_CLAIM} pods, the maximum"
 
     def outlook(self, evidence: Evidence) -> Outlook:

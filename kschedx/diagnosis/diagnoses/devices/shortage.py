@@ -6,7 +6,7 @@ they do not suit the claim. `evidence` holds the result of replaying the schedul
 A diagnosis words that result as a `reason` for the headline, and as labelled `rows` below it.
 
 A request's findings count the devices of one node: `matching_count` suit the request, `free` of
-them can be allocated, and `missing` more are needed. `count` is the number that the pod requests,
+them can be allocated, and `missing_count` more are needed. `count` is the number that the pod requests,
 or None if it asks for all matching devices.
 """
 
@@ -102,12 +102,12 @@ def _distance_from_fitting(cause: devices.TooFewDevices) -> tuple[bool | int, ..
     A node whose suitable devices are merely in use sorts before a node that has too few of them.
     """
     has_too_few = any(_has_too_few_matching(request) for request in cause.unmet_requests)
-    return has_too_few, *cause.distance()
+    return has_too_few, *cause.shortage_sort_key()
 
 
 def _has_too_few_matching(request: RequestFindings) -> bool:
     """Return whether the node could not satisfy the request even if all its devices were free."""
-    return request.matching_count < request.free + request.missing
+    return request.matching_count < request.free_count + request.missing_count
 
 
 def _most_troubled_request(cause: devices.TooFewDevices) -> RequestFindings | None:
@@ -240,7 +240,7 @@ def _needed_drivers(evidence: Evidence) -> Iterator[Need]:
     for driver, nodes in empty_nodes_by_driver.items():
         # If only some nodes have no devices, they may simply not have the hardware.
         is_on_all_nodes = len(nodes) == len(cluster.nodes)
-        yield Need(NeedKind.DEVICES, driver, tuple(nodes), certain=is_on_all_nodes)
+        yield Need(NeedKind.DEVICES, driver, tuple(nodes), is_expected_on_nodes=is_on_all_nodes)
 
 
 class DevicesInUse(Diagnosis):
@@ -270,16 +270,18 @@ class DevicesInUse(Diagnosis):
         if shortage is None:
             return None
         request = shortage.request
-        if not request.missing or _has_too_few_matching(request):
+        if not request.missing_count or _has_too_few_matching(request):
             return None
         holders = tuple(dict.fromkeys(_name_holders(shortage, evidence)))
         return cls(
-            request.device_class, shortage.node, request.matching_count, request.free, holders
+            request.device_class, shortage.node, request.matching_count, request.free_count, holders
         )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         free = f"{self.free or 'none'} of {format_count(self.matching, 'suitable device')}"
-        yield Row(Label.FREE, f"{free} {device_shortage(evidence).node_phrase}", is_computed=True)
+        yield Row(
+            Label.FREE, f"{free} {device_shortage(evidence).node_phrase}", is_from_simulation=True
+        )
         if self.holders:
             yield Row(Label.USED_BY, join_few_names(self.holders))
         yield from _claim_rows(evidence)
@@ -295,13 +297,13 @@ def _name_holders(shortage: DeviceShortage, evidence: Evidence) -> Iterator[str]
     """Yield the name of each workload, pod or claim that uses devices on the closest node."""
     for obstacle in shortage.obstacles:
         if isinstance(obstacle, CapacityShort | CounterShort):
-            yield from (f"claim {evidence.name(claim)}" for claim in obstacle.claims)
+            yield from (f"claim {evidence.relative_name(claim)}" for claim in obstacle.claims)
         elif isinstance(obstacle, InUse) and not obstacle.pods:
-            yield f"the unused claim {evidence.name(obstacle.claim)}"
+            yield f"the unused claim {evidence.relative_name(obstacle.claim)}"
         else:
             for key in obstacle.holders():
                 pod = evidence.snapshot.get(Pod, key)
-                yield evidence.workload_of(pod) if pod else f"pod {evidence.name(key)}"
+                yield evidence.workload_of(pod) if pod else f"pod {evidence.relative_name(key)}"
 
 
 class UnsuitableDevices(Diagnosis):
@@ -351,9 +353,9 @@ class UnsuitableDevices(Diagnosis):
             # Without an obstacle, it may be that no node has as many devices as the pod requests.
             case None if shortage.most_devices_per_node < (shortage.request.count or 0):
                 return f"{no_node_phrase(evidence)} has {shortage.request.describe_request()}"
-        if obstacle is None and shortage.request.missing:
+        if obstacle is None and shortage.request.missing_count:
             return f"{no_node_phrase(evidence)} has enough suitable {wanted_devices}"
-        if shortage.request.missing and not isinstance(obstacle, _COMBINATION_OBSTACLES):
+        if shortage.request.missing_count and not isinstance(obstacle, _COMBINATION_OBSTACLES):
             # The obstacles that remain are a lack of capacity, or of a counter that devices share.
             return f"the {wanted_devices} do not have the capacity that it claims"
         return f"{no_node_phrase(evidence)} has a combination of devices that satisfies its claims"
@@ -390,7 +392,7 @@ _COMBINATION_OBSTACLES: Final = (ConstraintViolated, TakenByThisPod, type(None))
 
 def _replayed_row(text: str) -> Row:
     """Return a Found row for a fact that comes from replaying the scheduler."""
-    return Row(Label.FOUND, text, is_computed=True)
+    return Row(Label.FOUND, text, is_from_simulation=True)
 
 
 def device_shortage(evidence: Evidence) -> DeviceShortage:

@@ -66,8 +66,8 @@ def missing_pull_secret(evidence: Evidence) -> str | None:
     event = latest_event(evidence.snapshot, evidence.pod, "FailedToRetrieveImagePullSecret")
     if event is None:
         return None
-    phrase = event.phrase(Meaning.MISSING_SECRET)
-    return "".join(phrase.names) if phrase else ""
+    phrase = event.find_phrase(Meaning.MISSING_SECRET)
+    return "".join(phrase.object_names) if phrase else ""
 
 
 class ImageNotPulled(PlacedDiagnosis):
@@ -239,23 +239,23 @@ class MissingConfiguration(PlacedDiagnosis):
         symptom = progress.symptom
         if symptom is None or symptom.reason not in _MISSING_OBJECT_REASONS:
             return None
-        phrase = symptom.phrase(*_MISSING_OBJECT_MEANINGS)
+        phrase = symptom.find_phrase(*_MISSING_OBJECT_MEANINGS)
         if phrase is None or progress.is_starting_normally:
             return None
         # A phrase names nothing, or the object, or a key and then the object.
-        name = phrase.names[-1] if phrase.names else ""
-        key = phrase.names[-2] if len(phrase.names) > 1 else ""
+        name = phrase.object_names[-1] if phrase.object_names else ""
+        key = phrase.object_names[-2] if len(phrase.object_names) > 1 else ""
         if "/" in name and not key:
             # No ConfigMap or Secret has a slash in its name, so this is about an external store.
             return None
-        driver_secret = symptom.phrase(Meaning.VOLUME_SECRET)
+        driver_secret = symptom.find_phrase(Meaning.VOLUME_SECRET)
         if driver_secret:
             # This phrase names the Secret and then its namespace. Make it "namespace/name".
-            name = "/".join(reversed(driver_secret.names))
+            name = "/".join(reversed(driver_secret.object_names))
         return cls(
             node=evidence.pod.spec.node_name,
             kind="Secret" if "secret" in phrase.template.lower() else "ConfigMap",
-            name=evidence.name(name),
+            name=evidence.relative_name(name),
             lacks_key=phrase.meaning is Meaning.MISSING_KEY,
             key=key,
             container=progress.container.name if progress.container is not None else "",
@@ -324,7 +324,7 @@ class MemoryLimitTooLow(PlacedDiagnosis):
         if progress.is_starting_normally:
             return None
 
-        meanings = {phrase.meaning for phrase in failure.phrases}
+        meanings = {phrase.meaning for phrase in failure.known_phrases}
         error_blames_limit = Meaning.MEMORY_LIMIT in meanings
         if not error_blames_limit and not meanings <= _VAGUE_MEANINGS:
             return None  # the error names another cause
@@ -411,7 +411,7 @@ class InitContainerUnfinished(PlacedDiagnosis):
         fails = error is not None or progress.restarts > 0
         node = pod.spec.node_name
         # Init containers often wait for another service. Look for a broken one that may be meant.
-        service = evidence.actor(Need(NeedKind.SERVICE, container.name, (node,)))
+        service = evidence.find_actor(Need(NeedKind.SERVICE, container.name, (node,)))
         waits_for = evidence.workload_of(service.pod) if service.is_broken and service.pod else ""
         return cls(node, container.name, progress.restarts, fails, container.restartable, waits_for)
 

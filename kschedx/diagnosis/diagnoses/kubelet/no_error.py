@@ -6,7 +6,7 @@ unless the diagnosis applies. It reads a `StartProgress`, which sums up the pod'
 and the state of its node.
 
 The progress's `container` is the one that fails, or else the init container that runs. Its
-`setup_failure` is an event about the volumes or the sandbox, and `seconds` is the time since the
+`setup_failure` is an event about the volumes or the sandbox, and `seconds_on_node` is the time since the
 pod got its node. `node_down` means that the node is gone or has stopped reporting.
 """
 
@@ -65,7 +65,7 @@ class OwnNodeDown(PlacedDiagnosis):
         # the node lacks. So blame such a node only if the pod shows no problem of its own.
         has_own_problem = progress.container is not None or progress.setup_failure is not None
         waits_for_ready_node = (
-            progress.node_ready == "False"
+            progress.node_ready_status == "False"
             and not has_own_problem
             and not progress.is_starting_normally
         )
@@ -74,7 +74,7 @@ class OwnNodeDown(PlacedDiagnosis):
         node = evidence.pod.spec.node_name
         owner = evidence.template_owner
         pinned = owner is not None and owner.template.spec.node_name == node
-        return cls(node, progress.node_ready, pinned)
+        return cls(node, progress.node_ready_status, pinned)
 
     def reason(self, evidence: Evidence) -> str:
         if self.pinned and self.ready == "Gone":
@@ -208,7 +208,7 @@ class NotStarted(PlacedDiagnosis):
         # Without a SandboxChanged event, `interrupted` means that the node became Ready again.
         if self.interrupted and not latest_event(evidence.snapshot, evidence.pod, "SandboxChanged"):
             yield Row(Label.FOUND, _READY_AGAIN_TEXT)
-        if Event.__name__ in evidence.snapshot.unread:
+        if Event.__name__ in evidence.snapshot.unreadable_kinds:
             yield Row(Label.UNSURE, "the pod's events could not be listed")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
@@ -230,9 +230,9 @@ def _was_interrupted(progress: StartProgress, evidence: Evidence) -> bool:
         return False
     seconds_ready = evidence.seconds_since(ready.last_transition_time)
     node_age = evidence.seconds_since(view.node.metadata.creation_timestamp)
-    if seconds_ready is None or progress.seconds is None:
+    if seconds_ready is None or progress.seconds_on_node is None:
         return False
-    if seconds_ready >= progress.seconds:
+    if seconds_ready >= progress.seconds_on_node:
         return False  # the node has been Ready for as long as it has had the pod
     # A node that became Ready soon after its creation was starting for the first time.
     return node_age is not None and node_age - seconds_ready > AGENT_SECONDS
@@ -295,7 +295,7 @@ def why_kubelet_missed_pod(evidence: Evidence) -> str:
     """Return a sign that the kubelet works and has only missed this pod; "" if there is none."""
     progress = progress_of(evidence)
     node = evidence.cluster.nodes.get(evidence.pod.spec.node_name)
-    if node is None or progress.node_ready != "True" or not progress.seconds:
+    if node is None or progress.node_ready_status != "True" or not progress.seconds_on_node:
         return ""
     for view in node.pods:
         pod = view.pod
@@ -303,6 +303,6 @@ def why_kubelet_missed_pod(evidence: Evidence) -> str:
         if not pod.status.container_statuses or MIRROR_POD_ANNOTATION in pod.metadata.annotations:
             continue
         age = evidence.seconds_since(pod.metadata.creation_timestamp)
-        if age is not None and age < progress.seconds:
+        if age is not None and age < progress.seconds_on_node:
             return "the kubelet has picked up newer pods"
     return _READY_AGAIN_TEXT if _was_interrupted(progress, evidence) else ""

@@ -75,7 +75,7 @@ class RejectedByKubelet(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if request := evidence.attempt.pod.spec_requests.get(self.resource):
             unit = Unit.of(self.resource, request, ())
-            yield Row(Label.NEEDS, unit.amount(request, needed=True))
+            yield Row(Label.NEEDS, unit.format_with_noun(request, needed=True))
         yield _status_row(evidence)
         if self.named_by_hand and self.error.startswith(REASONS_SCHEDULER_CHECKS):
             yield Row(
@@ -283,6 +283,6 @@ class NoLongerFits(Diagnosis):
         drift = evidence.placement.drift if evidence.placement is not None else ()
         for cause in drift[:_MAX_CAUSES]:
             text = f"{self.node} would reject it: {', and '.join(cause.clauses)}"
-            yield Row(Label.NODES, text, is_computed=True)
+            yield Row(Label.NODES, text, is_from_simulation=True)
         if is_one_per_node(evidence.pod):
             yield Row(Label.THEN, "its replacement would not run, as it is tied to that node")

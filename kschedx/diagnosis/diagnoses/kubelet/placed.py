@@ -66,13 +66,13 @@ class PlacedDiagnosis(Diagnosis):
 
 def progress_of(evidence: Evidence) -> StartProgress:
     """Return the pod's startup progress. Call it only for a Pending pod that has a node."""
-    assert evidence.progress is not None
-    return evidence.progress
+    assert evidence.start_progress is not None
+    return evidence.start_progress
 
 
 def main_error_phrase(reported: ReportedMessage | None) -> str:
     """Return the most specific known error phrase in an event or status; empty if there is none."""
-    return reported.phrases[0].text if reported is not None and reported.phrases else ""
+    return reported.known_phrases[0].text if reported is not None and reported.known_phrases else ""
 
 
 def failure_clause(failure: str, evidence: Evidence) -> str:
@@ -87,9 +87,9 @@ def failure_clause(failure: str, evidence: Evidence) -> str:
     is_old = all(report.is_stale(calendar) for report in reports)
     # FailedAttachVolume may be sent only once, so its age does not show that the error is over.
     if is_old and symptom.reason != "FailedAttachVolume":
-        age = format_roughly(symptom.age(calendar) or 0)
+        age = format_roughly(symptom.age_seconds(calendar) or 0)
         return f"its last error was {symptom.reason}, {age} ago"
-    gist = symptom.gist
+    gist = symptom.short_excerpt
     if not gist and symptom.reason in PULL_ADVICE:
         gist = symptom.reason  # a reason such as InvalidImageName names the fault by itself
     return f'{failure} ("{gist}")' if gist else failure
@@ -102,12 +102,12 @@ def reported_row(evidence: Evidence) -> Row:
 
 def time_on_node_rows(progress: StartProgress) -> Iterator[Row]:
     """Yield a row on how long ago the pod got its node, if that is known."""
-    if minutes := (progress.seconds or 0) // 60:
+    if minutes := (progress.seconds_on_node or 0) // 60:
         duration = format_duration(minutes * 60)
         if not progress.is_time_exact:
             duration = f"at least {duration}"
         yield Row(Label.FOUND, f"the pod got its node {duration} ago")
-    elif progress.is_time_exact and progress.seconds is not None:
+    elif progress.is_time_exact and progress.seconds_on_node is not None:
         yield Row(Label.FOUND, "the pod got its node less than a minute ago")
 
 

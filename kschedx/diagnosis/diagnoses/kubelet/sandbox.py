@@ -102,18 +102,20 @@ class VolumeNotMounted(PlacedDiagnosis):
             return  # the pod's spec is at fault, and not a driver
         event = symptom_of(evidence)
         drivers = _csi_drivers(evidence)
-        unregistered = event.phrase(Meaning.DRIVER_NOT_REGISTERED)
+        unregistered = event.find_phrase(Meaning.DRIVER_NOT_REGISTERED)
         if unregistered:
-            drivers = list(unregistered.names) or drivers
+            drivers = list(unregistered.object_names) or drivers
         elif event.meaning in MOUNT_ADVICE and event.meaning not in _MAY_BE_DRIVER_FAULTS:
             return  # the event shows another cause, such as a wrong mount option
 
         # The driver's controller attaches a volume, and the driver's pod on the node mounts it.
         needs_attachment = event.reason == "FailedAttachVolume" and unregistered is None
-        waited = progress_of(evidence).seconds if event.meaning is Meaning.TIMED_OUT else None
+        waited = (
+            progress_of(evidence).seconds_on_node if event.meaning is Meaning.TIMED_OUT else None
+        )
         for driver in drivers:
             if needs_attachment:
-                yield Need(NeedKind.ATTACHMENT, driver, waited=waited)
+                yield Need(NeedKind.ATTACHMENT, driver, waited_seconds=waited)
             else:
                 yield self.need_on_node(NeedKind.MOUNT, driver)
 
@@ -212,7 +214,7 @@ class SandboxNotCreated(PlacedDiagnosis):
             return failure_clause("its devices cannot be prepared on the node", evidence)
         if plugin := failed_plugin(symptom_of(evidence)):
             return failure_clause(f"the network plugin {plugin} fails", evidence)
-        is_network = self.event == "NetworkNotReady" or symptom_of(evidence).phrase(
+        is_network = self.event == "NetworkNotReady" or symptom_of(evidence).find_phrase(
             *_NETWORK_MEANINGS
         )
         task = "set up its network" if is_network else "create its sandbox"
@@ -223,7 +225,7 @@ class SandboxNotCreated(PlacedDiagnosis):
         if evidence.pod.spec.host_network or may_be_pod_of_failed_plugin(evidence):
             return
         event = symptom_of(evidence)
-        errors = {event.reason, *(phrase.meaning for phrase in event.phrases)}
+        errors = {event.reason, *(phrase.meaning for phrase in event.known_phrases)}
         # `RUNTIME_ADVICE` lists the errors that the network plugin's pod does not cause.
         if errors.isdisjoint(RUNTIME_ADVICE):
             yield self.need_on_node(NeedKind.NETWORK, failed_plugin(event))
@@ -234,9 +236,9 @@ _NETWORK_MEANINGS: Final = (Meaning.NETWORK_FAILED, Meaning.NETWORK_NOT_READY)
 
 def failed_plugin(event: ReportedMessage) -> str:
     """Return the name of the CNI plugin that has failed, or "" if the event names none."""
-    for phrase in event.phrases:
-        if phrase.meaning is Meaning.NETWORK_FAILED and phrase.names:
-            return phrase.names[0]
+    for phrase in event.known_phrases:
+        if phrase.meaning is Meaning.NETWORK_FAILED and phrase.object_names:
+            return phrase.object_names[0]
     return ""
 
 

@@ -65,7 +65,7 @@ class PartnerPending(Diagnosis):
             return None
         pod = evidence.attempt.pod
         cluster = evidence.cluster
-        partners = cluster.waiting_partners(pod)
+        partners = cluster.pending_affinity_targets(pod)
         if not partners:
             return None
         partner = cluster.waiting[partners[0]]
@@ -107,7 +107,7 @@ class PartnerPending(Diagnosis):
         cluster = evidence.cluster
         if not evidence.causes.on_nodes(PodAffinityNotMet):
             return
-        if waiting := cluster.waiting_partners(evidence.attempt.pod):
+        if waiting := cluster.pending_affinity_targets(evidence.attempt.pod):
             yield make_remark(
                 "partner-waits",
                 f"{kschedx('why', waiting[0])} explains why that pod has no node",
@@ -179,9 +179,9 @@ def _describe_own_selector(selector: str, evidence: Evidence) -> str:
 def unmatched_affinity(evidence: Evidence) -> PodAffinityNotMet | None:
     """Return the cause on a node if the pod's affinity matches no pod anywhere; otherwise None."""
     groups = evidence.remaining_groups
-    if not groups or groups[0].stage.permanent:
+    if not groups or groups[0].stage.is_permanent:
         return None  # the pod fits a node, or causes such as labels and taints exclude all nodes
-    if not evidence.causes.examples(PodAffinityNotMet):
+    if not evidence.causes.distinct_causes(PodAffinityNotMet):
         return None
     for group in groups:
         for cause in evidence.causes.by_node[group.nodes[0]]:
@@ -332,13 +332,17 @@ class PartnerMisplaced(Diagnosis):
         first = partners[0]
         if len(partners) == 1 and workload_kind(first.metadata.controller).has_ordinals:
             # A name such as db-0 has no hash and says which replica it is, so it is worth showing.
-            yield Row(Label.FOUND, f"pod {evidence.name(first.key)} on {first.spec.node_name}")
+            yield Row(
+                Label.FOUND, f"pod {evidence.relative_name(first.key)} on {first.spec.node_name}"
+            )
         else:
             yield from workload_rows(partners, evidence, self.topology_key)
         yield from rows_beside_obstacle(self.nodes, evidence)
         if self.otherwise:
             nodes = name_or_count_nodes(self.otherwise, evidence)
-            yield Row(Label.NODES, f"{nodes} could take it without that rule", is_computed=True)
+            yield Row(
+                Label.NODES, f"{nodes} could take it without that rule", is_from_simulation=True
+            )
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:

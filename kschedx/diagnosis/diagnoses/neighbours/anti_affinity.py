@@ -176,12 +176,12 @@ class KeptApart(Diagnosis):
 
     def _rejecting_terms(self, evidence: Evidence) -> list[tuple[str, str]]:
         """Return the topology key and the selector of each term that rejects a node."""
-        causes = evidence.funnel.causes(PodAntiAffinityConflict).values()
+        causes = evidence.funnel.main_causes(PodAntiAffinityConflict).values()
         return list(dict.fromkeys((cause.topology_key, cause.selector) for cause in causes))
 
     def reason(self, evidence: Evidence) -> str:
         every_node = describe_usable_domains(evidence)
-        if evidence.funnel.causes(RepelledByPod, evidence.funnel.remaining_groups):
+        if evidence.funnel.main_causes(RepelledByPod, evidence.funnel.remaining_groups):
             return f"its own anti-affinity or that of other pods excludes {every_node}"
         if _avoids_stable_revision(self.selector, evidence):
             return f"its antiAffinity avoids the stable pods, and {every_node} has one"
@@ -233,7 +233,7 @@ class Repelled(Diagnosis):
 
     def _selector(self, evidence: Evidence) -> Selector:
         """Return the label selector of the running pod's anti-affinity term."""
-        return find_term_selector(self.selector, evidence.cluster.find(self.pods[0]))
+        return find_term_selector(self.selector, evidence.cluster.find_pod(self.pods[0]))
 
     def reason(self, evidence: Evidence) -> str:
         pods = look_up_pods(self.pods, evidence)
@@ -275,7 +275,7 @@ def _remark_on_other_namespace(
     """Yield a remark if the anti-affinity of a pod in another namespace blocks `pod`."""
     if cause.pod.startswith(f"{pod.namespace}/"):
         return
-    running_pod = cluster.find(cause.pod)
+    running_pod = cluster.find_pod(cause.pod)
     if running_pod is None:
         return
     for term in running_pod.affinity.required_anti:
@@ -344,7 +344,7 @@ class HostPortInUse(Diagnosis):
     def _holder_name(self, evidence: Evidence) -> str:
         """Return the name of the Service, or else of the first workload, that holds the port."""
         service = self.holding_service(evidence)
-        return f"Service {evidence.name(service)}" if service else self.workloads[0]
+        return f"Service {evidence.relative_name(service)}" if service else self.workloads[0]
 
     def reason(self, evidence: Evidence) -> str:
         if self.own_replicas:
@@ -355,7 +355,7 @@ class HostPortInUse(Diagnosis):
             subject_and_verb = f"{self._holder_name(evidence)} holds"
         else:
             subject_and_verb = "other pods hold"
-        nodes = list(evidence.funnel.causes(HostPortTaken))
+        nodes = list(evidence.funnel.main_causes(HostPortTaken))
         # A pod of a DaemonSet can use only one node, so name that node.
         place = nodes[0] if is_one_per_node(evidence.pod) else describe_usable_domains(evidence)
         return f"{subject_and_verb} its {self._port_phrase} on {place}"
@@ -380,7 +380,7 @@ class HostPortInUse(Diagnosis):
         return all(is_bare_pod(pod, evidence) for pod in look_up_pods(self.holders, evidence))
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        causes = evidence.funnel.causes(HostPortTaken).values()
+        causes = evidence.funnel.main_causes(HostPortTaken).values()
         ports = join_few_names(sorted({cause.describe_port() for cause in causes}))
         yield Row(Label.NEEDS, f"{ports}{host_port_origin_clause(evidence)}")
         pods = look_up_pods(self.holders, evidence)

@@ -6,7 +6,7 @@ word phrases such as "every node that it may use" or "in zones a and b".
 `evidence` holds the result of replaying the scheduler for one Pending pod. Each node rejects the
 pod for one or more *causes*. `evidence.funnel` groups the nodes by their main cause. Its
 `remaining_groups` has the nodes that the pod may use, because nothing permanent, such as a label or
-a taint, rules them out, and `excluded` has the rest. A node is *unavailable* if it is cordoned,
+a taint, rules them out, and `excluded_groups` has the rest. A node is *unavailable* if it is cordoned,
 unhealthy, starting or about to be removed: its group then has the stage `STATE`, or it is in
 `funnel.unavailable`.
 """
@@ -57,7 +57,7 @@ def causes_on_all_available_nodes(
         return {}
     if unavailable_nodes(evidence):
         return {}
-    return evidence.funnel.causes(kind, available)
+    return evidence.funnel.main_causes(kind, available)
 
 
 def describe_usable_domains(evidence: Evidence, topology_key: str = HOSTNAME) -> str:
@@ -76,11 +76,11 @@ def describe_usable_domains(evidence: Evidence, topology_key: str = HOSTNAME) ->
     ]
     domains = {evidence.cluster.nodes[node].labels.get(topology_key, node) for node in nodes}
     quantifier = inflect(len(domains), "the only", "every")
-    if unavailable or funnel.unavailable:
+    if unavailable or funnel.ignored_unavailable_nodes:
         noun = f"available {noun}"
     if topology_key == HOSTNAME:
         return f"{quantifier} {noun}{evidence.node_scope_text}"
-    restriction = " that it may use" if funnel.excluded else ""
+    restriction = " that it may use" if funnel.excluded_groups else ""
     return f"{quantifier} {noun}{restriction}"
 
 
@@ -95,15 +95,19 @@ def nodes_rejected_only_by(kind: type[C], evidence: Evidence) -> dict[str, C]:
 
     The pod would fit these nodes without that one rule. The result is empty if it fits any node.
     """
-    if evidence.attempt.winners:
+    if evidence.attempt.best_nodes:
         return {}
     nodes: set[str] = set()
-    for group in evidence.attempt.grouped.alike:
-        if all(isinstance(cause, kind) for cause in group.example.causes):
-            nodes.update(group.causes)  # a mapping whose keys are the names of the group's nodes
+    for group in evidence.attempt.grouped_traces.alike:
+        if all(isinstance(cause, kind) for cause in group.first_trace.causes):
+            nodes.update(
+                group.causes_by_node
+            )  # a mapping whose keys are the names of the group's nodes
     if not nodes:
         return {}
-    return {node: cause for node, cause in evidence.funnel.causes(kind).items() if node in nodes}
+    return {
+        node: cause for node, cause in evidence.funnel.main_causes(kind).items() if node in nodes
+    }
 
 
 def rejection_groups_of(nodes: Iterable[str], evidence: Evidence) -> list[RejectionGroup]:
@@ -113,7 +117,7 @@ def rejection_groups_of(nodes: Iterable[str], evidence: Evidence) -> list[Reject
 
 def look_up_pods(keys: Iterable[str], evidence: Evidence) -> list[Pod]:
     """Look up pods by "namespace/name". Duplicates and unknown pods are skipped."""
-    views = map(evidence.cluster.find, dict.fromkeys(keys))
+    views = map(evidence.cluster.find_pod, dict.fromkeys(keys))
     return [view.pod for view in views if view is not None]
 
 
@@ -153,7 +157,7 @@ def describe_location(
         if domains:
             return f"in {noun_and_names(topology_noun(topology_key), sorted(domains))}"
     is_many = len(names) > _MAX_NAMED_NODES
-    if is_many and set(names) == {*funnel.remaining_nodes, *funnel.unavailable}:
+    if is_many and set(names) == {*funnel.remaining_nodes, *funnel.ignored_unavailable_nodes}:
         return f"on each of the {len(names)} nodes{evidence.node_scope_text}"
     return f"on {name_or_count_nodes(names, evidence)}"
 
@@ -238,7 +242,9 @@ def host_port_origin_clause(evidence: Evidence) -> str:
     The clause begins with a comma, and follows the list of the ports.
     """
     if service := service_of(evidence.pod):
-        return f", as k3s makes host ports of the ports of Service {evidence.name(service)}"
+        return (
+            f", as k3s makes host ports of the ports of Service {evidence.relative_name(service)}"
+        )
     if evidence.pod.spec.host_network:
         return ", as with hostNetwork each containerPort is a host port"
     return ""

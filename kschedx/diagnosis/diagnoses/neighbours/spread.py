@@ -143,7 +143,7 @@ def remark_on_emptiest_domain(
     The emptiest domain is the one with the fewest matching pods. Because of `maxSkew`, it then
     limits the number of pods in all other domains.
     """
-    nodes = cluster.index.by_labels((skew.topology_key,)).get((skew.minimum_domain,), ())
+    nodes = cluster.node_index.by_labels((skew.topology_key,)).get((skew.minimum_domain,), ())
     causes_by_node = causes.by_node
     other_causes = []  # for each node, its causes apart from the skew
     for node in nodes:
@@ -157,7 +157,7 @@ def remark_on_emptiest_domain(
     are_cordoned = all(any(map(is_cordon, on_node)) for on_node in other_causes)
     are_tainted = all(any(map(_is_taint, on_node)) for on_node in other_causes)
     maximum = skew.minimum + skew.max_skew
-    obstacles = [cause.subject() for cause in other_causes[0] if not is_cordon_taint(cause)]
+    obstacles = [cause.short_label() for cause in other_causes[0] if not is_cordon_taint(cause)]
     message = (
         f"{join_names([node.name for node in nodes])} cannot take the pod "
         f"({join_names(obstacles)}) "
@@ -196,13 +196,15 @@ def remark_on_pods_per_domain(pod: PodView, cluster: ClusterView, key: str) -> I
     """
     selectors = (constraint.label_selector for constraint in _constraints_with_key(pod.pod, key))
     selector = next(filter(None, selectors), None)
-    domains = [value for (value,) in cluster.index.by_labels((key,)) if value is not None]
+    domains = [value for (value,) in cluster.node_index.by_labels((key,)) if value is not None]
     if selector is None or not 0 < len(domains) <= _MAX_DOMAINS:
         return
 
     # For each domain, the number of pods of each revision. A pod without a revision counts as "".
     counters = {domain: Counter[str]() for domain in sorted(domains)}
-    for node_name, pods in cluster.select(pod.namespace, parse_label_selector(selector)).items():
+    for node_name, pods in cluster.select_pods(
+        pod.namespace, parse_label_selector(selector)
+    ).items():
         domain = cluster.nodes[node_name].labels.get(key)
         if domain is None:
             continue
@@ -262,14 +264,16 @@ class TooFewDomains(Diagnosis):
             f"{format_count(self.min_domains, noun)} (minDomains), "
             f"to have more than {format_count(self.max_skew, 'pod')} (maxSkew) in a {noun}",
         )
-        skews = evidence.funnel.causes(SkewTooLarge).values()
+        skews = evidence.funnel.main_causes(SkewTooLarge).values()
         domains = sorted({skew.domain for skew in skews if skew.topology_key == self.topology_key})
         if len(domains) == self.domain_count:  # a partial list would contradict the headline
             yield Row(Label.FOUND, noun_and_names(noun, domains))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        skews = {cause.topology_key: cause for cause in evidence.causes.examples(SkewTooLarge)}
+        skews = {
+            cause.topology_key: cause for cause in evidence.causes.distinct_causes(SkewTooLarge)
+        }
         for key, skew in skews.items():
             if skew.domains < skew.min_domains:
                 yield make_remark(
@@ -384,7 +388,7 @@ class SpreadBlocked(Diagnosis):
         pod = evidence.attempt.pod
         cluster = evidence.cluster
         skews: dict[str, SkewTooLarge] = {}
-        for cause in evidence.causes.examples(SkewTooLarge):
+        for cause in evidence.causes.distinct_causes(SkewTooLarge):
             skews.setdefault(cause.topology_key, cause)
         for key, skew in skews.items():
             # With fewer domains than minDomains, the minimum is 0 whatever any domain holds.

@@ -156,7 +156,9 @@ def _is_added_by_controller(unmet: FailedRequirement, evidence: Evidence) -> boo
 
     LeaderWorkerSet does that to keep the workers next to their leader.
     """
-    return any(rule.key == unmet.key for rule in evidence.template_differences.generated)
+    return any(
+        rule.key == unmet.key for rule in evidence.template_differences.controller_rule_reasons
+    )
 
 
 def _is_changed_at_admission(owner: Templated | None, evidence: Evidence) -> bool:
@@ -169,7 +171,7 @@ def _is_changed_at_admission(owner: Templated | None, evidence: Evidence) -> boo
     if not owner.may_have_changed_since(evidence.pod):
         return True
     differences = evidence.template_differences
-    return bool(differences.added) and not differences.template_may_be_newer
+    return bool(differences.added_rules) and not differences.template_may_be_newer
 
 
 def _annotation_that_adds(unmet: FailedRequirement, evidence: Evidence) -> str:
@@ -208,7 +210,9 @@ class OutdatedNodeRule(Diagnosis):
         pod = evidence.pod
         causes = label_mismatches(evidence)
         reference = pod.metadata.controller
-        if not causes or reference is None or evidence.planned:  # a new pod has no old rules
+        if (
+            not causes or reference is None or evidence.is_from_unapplied_manifest
+        ):  # a new pod has no old rules
             return None
         owner = next(iter(controller_chain(pod, evidence.snapshot)), None)
         for unmet in unmet_everywhere(causes):

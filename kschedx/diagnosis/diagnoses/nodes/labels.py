@@ -88,14 +88,14 @@ def failing_nodes_phrase(evidence: Evidence) -> str:
     If something else, such as a volume, ties the pod to certain nodes, the clause is about those.
     """
     nodes = evidence.funnel.remaining_nodes
-    if not evidence.funnel.excluded:
+    if not evidence.funnel.excluded_groups:
         return "which no node meets"
     return f"which its node {nodes[0]} fails" if len(nodes) == 1 else "which its nodes fail"
 
 
 def required_expressions(spec: PodSpec) -> Iterator[NodeSelectorRequirement]:
     """Yield the label expressions of all terms of the required node affinity."""
-    required = spec.required_nodes
+    required = spec.required_node_affinity
     if required is None:
         return
     for term in required.node_selector_terms:
@@ -148,7 +148,7 @@ def label_value_rows(rule: FailedRequirement, evidence: Evidence) -> Iterator[Ro
         nodes = name_or_count_nodes(list(value_by_node), evidence)
         yield Row(Label.FOUND, f"{rule.key}={values} on {nodes}")
     elif any(rule.values):
-        restriction = " that it may use" if evidence.funnel.excluded else ""
+        restriction = " that it may use" if evidence.funnel.excluded_groups else ""
         yield Row(Label.FOUND, f"no label with the key {rule.key} on any node{restriction}")
 
 
@@ -247,7 +247,7 @@ class InvalidComparison(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        if evidence.replayed and not evidence.pod.spec.node_name:
+        if evidence.was_replayed and not evidence.pod.spec.node_name:
             for key, operator, value in _invalid_comparisons(evidence.pod):
                 yield make_remark(
                     "value-not-an-integer",
@@ -308,15 +308,15 @@ class NoMatchingNode(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         causes = label_mismatches(evidence)
         if not causes:
-            # With a `gap`, the input lacks the pod's affinity, as the output of `kubectl describe`
+            # With a `input_gap`, the input lacks the pod's affinity, as the output of `kubectl describe`
             # does. This diagnosis is then tried only if the scheduler's message proves it.
-            return cls((), "") if evidence.gap else None
+            return cls((), "") if evidence.input_gap else None
         tainted = {node for node, _ in evidence.causes.on_nodes(UntoleratedTaint)}
         closest = min(causes, key=lambda node: (len(causes[node].failed), node in tainted))
         return cls(tuple(map(describe_requirement, unmet_requirements(evidence))), closest)
 
     def reason(self, evidence: Evidence) -> str:
-        if evidence.gap:
+        if evidence.input_gap:
             return "its scheduler reports that no node matches its node affinity"
         unmet = unmet_requirements(evidence)
         nodes = evidence.funnel.remaining_nodes
@@ -348,8 +348,8 @@ class NoMatchingNode(Diagnosis):
         return f"{_no_node_phrase([first], evidence)} {_describe_rule_with_verb(first)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        if evidence.gap:
-            yield Row(Label.UNSURE, evidence.gap.consequence)
+        if evidence.input_gap:
+            yield Row(Label.UNSURE, evidence.input_gap.consequence)
         elif unmet := unmet_requirements(evidence):
             yield rule_row(unmet, evidence.pod.spec)
             yield from _found_rows(unmet[0], evidence)
@@ -398,9 +398,9 @@ def _describe_restriction(evidence: Evidence) -> str:
     An example is " in zone a that can reach its volume".
     """
     funnel = evidence.funnel
-    if not funnel.excluded:
+    if not funnel.excluded_groups:
         return ""
-    if not any(group.stage is FunnelStage.VOLUMES for group in funnel.excluded):
+    if not any(group.stage is FunnelStage.VOLUMES for group in funnel.excluded_groups):
         return evidence.node_scope_text
     zones = {evidence.cluster.nodes[name].labels.get(ZONE, "") for name in funnel.remaining_nodes}
     only_zone = zones.pop() if len(zones) == 1 else ""
@@ -427,7 +427,7 @@ def _found_rows(unmet: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
             Label.FOUND, f"{correction.key}{note} on {name_or_count_nodes(labelled, evidence)}"
         )
 
-    matching_groups = without_nodes(evidence.funnel.excluded, evidence.nodes_failing(unmet))
+    matching_groups = without_nodes(evidence.funnel.excluded_groups, evidence.nodes_failing(unmet))
     # PINNED means that the pod is tied to other nodes by name, which needs no explanation.
     if matching_groups and matching_groups[0].stage is not FunnelStage.PINNED:
         group = matching_groups[0]
@@ -445,7 +445,7 @@ def _rows_on_unreplayed_message(evidence: Evidence) -> Iterator[Row]:
     This is only for a text input, such as the output of `kubectl describe`. No fix is replayed for
     a text, so nothing else would show the reason of an earlier filter.
     """
-    message = quoted_reason(evidence.pod) if evidence.snapshot.unknown else ""
+    message = quoted_reason(evidence.pod) if evidence.snapshot.unknown_fields else ""
     if message and not re.search(SELECTOR_REASON, message):
         yield Row.of(Label.REPORTED, Statement(message, recorded_origin(evidence)))
 
@@ -539,15 +539,15 @@ class NamedNodeMissing(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         nodes = evidence.cluster.nodes
         # If a node affinity selects by metadata.name, the scheduler checks only the named nodes.
-        allowed = evidence.attempt.narrowed_to
-        if allowed and "NodeAffinity" in evidence.attempt.narrowed_by:
+        allowed = evidence.attempt.prefilter_node_names
+        if allowed and "NodeAffinity" in evidence.attempt.narrowing_plugins:
             if any(name in nodes for name in allowed):
                 return None
             left_over = len(allowed) == 1 and _pins_its_pods(evidence.pod)
             return cls(tuple(sorted(allowed)), by_label=False, left_over=left_over)
 
         # Otherwise the pod may name its node through the hostname label.
-        causes = {} if evidence.funnel.excluded else label_mismatches(evidence)
+        causes = {} if evidence.funnel.excluded_groups else label_mismatches(evidence)
         if not causes or next(iter(causes.values())).alternatives > 1:
             return None
         for unmet in unmet_everywhere(causes):

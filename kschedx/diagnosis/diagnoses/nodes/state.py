@@ -44,7 +44,7 @@ def describe_node_problem(nodes: Sequence[str], problem: str, evidence: Evidence
     many other nodes there are, because the rows below the headline do.
     """
     funnel = evidence.funnel
-    usable = {*funnel.remaining_nodes, *funnel.unavailable}
+    usable = {*funnel.remaining_nodes, *funnel.ignored_unavailable_nodes}
     other_groups = only_nodes(funnel.groups, usable.difference(nodes))
     if not other_groups:
         return f"{describe_usable_nodes(evidence)} {problem}"
@@ -133,7 +133,7 @@ def newest_node_age(nodes: Sequence[str], evidence: Evidence) -> int | None:
 
 def _takes_pod_once_available(node: str, evidence: Evidence) -> bool:
     """Return whether an unavailable node would take the pod after its recovery."""
-    if node in evidence.what_if.recoverable:
+    if node in evidence.what_if.recoverable_nodes:
         return True
     # The stages after STATE are further obstacles, such as a lack of capacity.
     return max(map(stage_of, evidence.causes.by_node[node])) is FunnelStage.STATE
@@ -145,7 +145,7 @@ class NodeStateDiagnosis(Diagnosis):
     nodes: tuple[str, ...]
 
     @property
-    def names(self) -> str:
+    def node_names_text(self) -> str:
         """The names of the nodes as a short text, such as "n1 and n2"."""
         return join_few_names(self.nodes)
 

@@ -5,7 +5,7 @@ not-ready, are covered by `unavailable.py`.
 
 `evidence` holds the result of replaying the scheduler for the pod. `evidence.funnel` groups the
 nodes by the main cause for which each rejects the pod: `remaining_groups` has the nodes that come
-closest, and `excluded` those that fail an earlier check, such as the nodeSelector. Each `recognize`
+closest, and `excluded_groups` those that fail an earlier check, such as the nodeSelector. Each `recognize`
 returns None unless its diagnosis applies.
 """
 
@@ -49,11 +49,11 @@ _EMPTY_VALUE: Final = '""'
 
 def tainted_nodes(evidence: Evidence) -> dict[Taint, list[NodeView]]:
     """Map each taint that the pod does not tolerate to the nodes that have it."""
-    traces = evidence.attempt.grouped
+    traces = evidence.attempt.grouped_traces
     nodes = evidence.cluster.nodes
     groups_by_taint: dict[Taint, list[AlikeNodes]] = {}
     for group in traces.alike:
-        for cause in group.example.causes:
+        for cause in group.first_trace.causes:
             if isinstance(cause, UntoleratedTaint):
                 groups_by_taint.setdefault(Taint(cause.key, cause.value, cause.effect), []).append(
                     group
@@ -107,7 +107,7 @@ def _taint_rows(evidence: Evidence, after_nodes: str = "") -> Iterator[Row]:
 
 def _has_one_taint(group: RejectionGroup) -> bool:
     """Return whether all nodes of the group have the same taint, and not only the same key."""
-    return len({cause.subject() for cause in group.causes.values()}) == 1
+    return len({cause.short_label() for cause in group.causes.values()}) == 1
 
 
 def _purpose_suffix(taint: Taint, group: RejectionGroup) -> str:
@@ -206,7 +206,7 @@ class FargateOnly(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         taints = [taint for taint, _ in blocking_taint_groups(evidence)]
-        if not taints or evidence.funnel.excluded:
+        if not taints or evidence.funnel.excluded_groups:
             return None
         return cls() if all((taint.key, taint.value) == FARGATE for taint in taints) else None
 
@@ -248,7 +248,7 @@ class ControlPlaneOnly(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        if evidence.funnel.excluded:
+        if evidence.funnel.excluded_groups:
             return None
         taints = [taint for taint, _ in blocking_taint_groups(evidence)]
         if not taints or any(taint.key not in CONTROL_PLANE for taint in taints):
@@ -291,7 +291,7 @@ class SelectedNodesTainted(Diagnosis):
         taints = tuple(str(taint) for taint, _ in taint_groups)
         only_control_plane = all(taint.key in CONTROL_PLANE for taint, _ in taint_groups)
         # Find out what the other nodes lack. The last groups are those that pass the most checks.
-        for group in reversed(evidence.funnel.excluded):
+        for group in reversed(evidence.funnel.excluded_groups):
             match group.cause:
                 case InsufficientResource(resource=resource):
                     if resource in (CPU, MEMORY, EPHEMERAL_STORAGE) or only_control_plane:
@@ -323,7 +323,7 @@ class SelectedNodesTainted(Diagnosis):
         after_nodes = ""
         if self.by_label:
             failed_rules: list[FailedRequirement] = []
-            for group in reversed(evidence.funnel.excluded):
+            for group in reversed(evidence.funnel.excluded_groups):
                 if isinstance(group.cause, NodeAffinityMismatch):
                     failed_rules.extend(group.cause.failed)
             yield rule_row(failed_rules[:1], evidence.pod.spec).as_detail()
@@ -368,7 +368,7 @@ class AllTainted(Diagnosis):
         taint_groups = blocking_taint_groups(evidence)
         if not taint_groups:
             return None
-        if any(group.stage is FunnelStage.HARDWARE for group in evidence.funnel.excluded):
+        if any(group.stage is FunnelStage.HARDWARE for group in evidence.funnel.excluded_groups):
             return None  # other nodes lack a resource or device, which a later diagnosis explains
         return cls(tuple(str(taint) for taint, _ in taint_groups))
 
@@ -390,7 +390,7 @@ class AllTainted(Diagnosis):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         pod = evidence.pod
-        for cause in dict.fromkeys(evidence.causes.examples(UntoleratedTaint)):
+        for cause in dict.fromkeys(evidence.causes.distinct_causes(UntoleratedTaint)):
             taint = Taint(cause.key, cause.value, cause.effect)
             tolerated_effects = {
                 toleration.effect

@@ -7,8 +7,8 @@ is", `state_rows` the facts that show the state, and `recovery` the event that e
 
 A `Need` is something that the pod waits for, such as the removal of a taint. Its `Actor` is the
 component that should provide it, such as a network plugin, with the state of that component's pod.
-A need is `overdue` if its actor should have met it by now. An actor's `program` is the workload
-that was found for it, and `known` its entry in the table of well-known products (empty if none).
+A need is `is_overdue` if its actor should have met it by now. An actor's `program` is the workload
+that was found for it, and `known_product` its entry in the table of well-known products (empty if none).
 """
 
 from collections.abc import Iterator, Sequence
@@ -116,12 +116,14 @@ class DrainHeldUp(NodeStateDiagnosis):
         return cls((node,), budget, protected_pods, budget in budgets_of_pending_pod)
 
     def node_state(self, evidence: Evidence) -> str:
-        return f"cordoned, and budget {evidence.name(self.budget)} would hold up a drain"
+        return f"cordoned, and budget {evidence.relative_name(self.budget)} would hold up a drain"
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
-        budget = evidence.name(self.budget)
+        budget = evidence.relative_name(self.budget)
         pods = name_pods(self.pods, evidence)
-        text = f"{pods} on {self.names}, which PodDisruptionBudget {budget} does not let go"
+        text = (
+            f"{pods} on {self.node_names_text}, which PodDisruptionBudget {budget} does not let go"
+        )
         yield Row(Label.FOUND, text)
         if self.waits_for_pod:
             text = "the budget counts the Pending pod, so a drain and the pod wait for each other"
@@ -236,7 +238,7 @@ class CordonedNodes(NodeStateDiagnosis):
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
         if all(is_dedicated_control_plane(node, evidence.cluster) for node in self.nodes):
             role = self.singular_or_plural("is a control-plane node", "are control-plane nodes")
-            yield Row(Label.NODES, f"{self.names} {role}")
+            yield Row(Label.NODES, f"{self.node_names_text} {role}")
 
     def recovery(self, evidence: Evidence) -> str:
         return f"{self.any_node} is uncordoned"
@@ -299,7 +301,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
         nodes = nodes_in_state(State.NO_NETWORK, evidence)
         if not nodes:
             return None
-        actor = evidence.actor(Need(NeedKind.NETWORK, "", nodes))
+        actor = evidence.find_actor(Need(NeedKind.NETWORK, "", nodes))
         agent_state, agent_pod = actor.facts
         is_any_ready = any(
             node.node.readiness == "True" for node in evidence.cluster.nodes.values()
@@ -308,7 +310,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
 
     def actor(self, evidence: Evidence) -> Actor:
         """Return the network plugin of these nodes, and the state of its pod."""
-        return evidence.actor(Need(NeedKind.NETWORK, "", self.nodes))
+        return evidence.find_actor(Need(NeedKind.NETWORK, "", self.nodes))
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield self.actor(evidence).need
@@ -338,7 +340,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
             text = f"a toleration of {NOT_READY}, but no plugin: it uses hostNetwork"
             yield Row(Label.NEEDS, text)
         if self.agent_state == ActorState.READY:
-            pod = evidence.name(self.agent_pod)
+            pod = evidence.relative_name(self.agent_pod)
             yield Row(Label.FOUND, f"the plugin's pod {pod} on {self.nodes[0]}, which is Ready")
         elif self.agent_state == ActorState.ABSENT:
             yield Row(Label.FOUND, "no pod of a well-known network plugin")
@@ -380,7 +382,7 @@ class StartupTaint(NodeStateDiagnosis):
         key = UNINITIALIZED if UNINITIALIZED in keys else keys[0]
         nodes = tuple(node for node in starting if key in untolerated_taint_keys(node, evidence))
         age = newest_node_age(nodes, evidence)
-        agent_state, agent_pod = evidence.actor(Need(NeedKind.TAINT, key, nodes, age)).facts
+        agent_state, agent_pod = evidence.find_actor(Need(NeedKind.TAINT, key, nodes, age)).facts
         return cls(nodes, key, agent_state, agent_pod, age)
 
     @property
@@ -398,7 +400,7 @@ class StartupTaint(NodeStateDiagnosis):
         That is so if the taint is overdue, its key is not well known, and no workload is linked to
         it by its name or by a toleration.
         """
-        return self.is_agent_absent and not evidence.actor(self.need).known.name
+        return self.is_agent_absent and not evidence.find_actor(self.need).known_product.name
 
     def describe_taint_source(self, evidence: Evidence) -> str:
         """Name the setting that gives new nodes the taint, such as a field of a NodePool."""
@@ -428,8 +430,8 @@ class StartupTaint(NodeStateDiagnosis):
         return describe_node_problem(self.nodes, problem, evidence)
 
     def node_state(self, evidence: Evidence) -> str:
-        agent = evidence.actor(self.need).name
-        suffix = ", which has no pod" if self.need.overdue and self.is_agent_absent else ""
+        agent = evidence.find_actor(self.need).name
+        suffix = ", which has no pod" if self.need.is_overdue and self.is_agent_absent else ""
         return f"still waiting for {agent}{suffix}"
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -441,14 +443,14 @@ class StartupTaint(NodeStateDiagnosis):
                 Label.FOUND, "no agent with a similar name, or with a toleration that names it"
             )
             return
-        actor = evidence.actor(self.need)
-        milestone = "works there" if actor.known.per_node else "has initialized the node"
+        actor = evidence.find_actor(self.need)
+        milestone = "works there" if actor.known_product.per_node else "has initialized the node"
         yield Row(Label.FOUND, f"taint {self.key}, which stays until {actor.name} {milestone}")
-        if self.node_age_seconds and not self.need.overdue:
-            newest_node = self.singular_or_plural(self.names, "the newest of these nodes")
+        if self.node_age_seconds and not self.need.is_overdue:
+            newest_node = self.singular_or_plural(self.node_names_text, "the newest of these nodes")
             yield Row(
                 Label.NODES, f"{newest_node} joined {format_duration(self.node_age_seconds)} ago"
             )
 
     def recovery(self, evidence: Evidence) -> str:
-        return "" if self.need.overdue else f"the taint is removed from {self.any_node}"
+        return "" if self.need.is_overdue else f"the taint is removed from {self.any_node}"

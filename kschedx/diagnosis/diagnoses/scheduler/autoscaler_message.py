@@ -76,7 +76,7 @@ def _no_node_added(
         rows,
         StateKind.NO_NODE_ADDED,
         event.source,
-        keeps_message=True,
+        shows_scheduler_message=True,
         name=autoscaler,
         autoscaler_reasons=tuple(reasons),
     )

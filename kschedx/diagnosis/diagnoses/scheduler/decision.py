@@ -29,14 +29,14 @@ _NO_NODES_AVAILABLE: Final = lazy_compile(r"0/\d+ nodes are ")
 
 def early_causes(evidence: Evidence) -> tuple[Cause, ...]:
     """Return the reasons why the scheduler rejects or skips the pod before it checks any node."""
-    verdict = evidence.attempt.held or evidence.attempt.prefilter
+    verdict = evidence.attempt.pre_enqueue_rejection or evidence.attempt.prefilter_rejection
     return verdict.causes if verdict is not None else ()
 
 
 def describe_fitting_nodes(evidence: Evidence) -> str:
     """Return words for the nodes that the pod fits, such as "all 3 nodes" or "n1 and n2"."""
     attempt = evidence.attempt
-    nodes = attempt.feasible or attempt.winners
+    nodes = attempt.feasible_nodes or attempt.best_nodes
     if len(nodes) > 1 and len(nodes) == attempt.node_count:
         return format_all_nodes(len(nodes))
     return join_few_names(nodes)
@@ -44,7 +44,7 @@ def describe_fitting_nodes(evidence: Evidence) -> str:
 
 def fits_row(evidence: Evidence) -> Row:
     """Return the Nodes row of a pod that fits in the replay."""
-    return Row(Label.NODES, f"it fits {describe_fitting_nodes(evidence)}", is_computed=True)
+    return Row(Label.NODES, f"it fits {describe_fitting_nodes(evidence)}", is_from_simulation=True)
 
 
 def rows_if_tried(evidence: Evidence, condition: str) -> Iterator[Row]:
@@ -53,15 +53,15 @@ def rows_if_tried(evidence: Evidence, condition: str) -> Iterator[Row]:
     `condition` opens the sentence, as in "without the gate, it would fit n1". Nothing is yielded
     if the result is not known.
     """
-    tried = evidence.if_tried
+    tried = evidence.evidence_if_tried
     if tried is None:
         return
-    if tried.attempt.winners:
+    if tried.attempt.best_nodes:
         text = f"{condition}, it would fit {describe_fitting_nodes(tried)}"
-        yield Row(Label.NODES, text, is_computed=True)
+        yield Row(Label.NODES, text, is_from_simulation=True)
     elif tried.situation is not Situation.NOT_CHECKED:
         text = f"{condition}, it stays Pending: {evidence.reason_if_tried}"
-        yield Row(Label.THEN, text, is_computed=True)
+        yield Row(Label.THEN, text, is_from_simulation=True)
 
 
 def scheduler_need(evidence: Evidence) -> Need:
@@ -72,12 +72,14 @@ def scheduler_need(evidence: Evidence) -> Need:
     """
     name = evidence.pod.spec.scheduler_name or DEFAULT_NAME
     is_untried = evidence.pod.condition("PodScheduled") is None
-    return Need(NeedKind.DECISION, name, waited=evidence.waited_seconds if is_untried else None)
+    return Need(
+        NeedKind.DECISION, name, waited_seconds=evidence.waited_seconds if is_untried else None
+    )
 
 
 def scheduler_pod(evidence: Evidence) -> Pod | None:
     """Return the pod that runs the Pending pod's scheduler; None if none was found."""
-    return evidence.actor(scheduler_need(evidence)).pod
+    return evidence.find_actor(scheduler_need(evidence)).pod
 
 
 def scheduler_event_rows(evidence: Evidence) -> Iterator[Row]:

@@ -7,7 +7,7 @@ kschedx *replays* the scheduler: it computes what the real one would decide. Her
 (`SchedulerSilent`). Otherwise the pod simply fits (`FitsNow`). Each `recognize` returns None unless
 its diagnosis applies.
 
-The attempt's `feasible` nodes are those that the pod fits, and its `winners` the best of them.
+The attempt's `feasible_nodes` nodes are those that the pod fits, and its `best_nodes` the best of them.
 """
 
 import re
@@ -103,20 +103,28 @@ class SchedulerDisagrees(Diagnosis):
         recorded = evidence.recorded_message if quoted_reason(evidence.pod) else None
         # A nominated pod still has the message from before its preemption. `batch` is set for a
         # batch scheduler, such as Volcano.
-        if recorded is None or evidence.attempt.by_nomination or evidence.attempt.batch is not None:
+        if (
+            recorded is None
+            or evidence.attempt.uses_nominated_node
+            or evidence.attempt.batch is not None
+        ):
             return None
         accounted = sum(reason.nodes for reason in recorded.reasons)
-        return cls(evidence.attempt.winners, recorded.node_count, accounted)
+        return cls(evidence.attempt.best_nodes, recorded.node_count, accounted)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         condition = evidence.pod.condition("PodScheduled")
-        if condition is None or not evidence.attempt.winners or evidence.pod.terminating:
+        if condition is None or not evidence.attempt.best_nodes or evidence.pod.terminating:
             return
         recorded = parse_fit_error(condition.message)
-        if recorded is None or recorded.reasons is None or evidence.snapshot.has_what_if_changes:
+        if (
+            recorded is None
+            or recorded.node_count_by_reason is None
+            or evidence.snapshot.has_what_if_changes
+        ):
             return
-        accounted_for = sum(recorded.reasons.values())
+        accounted_for = sum(recorded.node_count_by_reason.values())
         if accounted_for >= recorded.node_count:
             message = (
                 "the pod may still be in the scheduler's queue, waiting for an event or its next "
@@ -194,7 +202,7 @@ def overdue_wait_seconds(evidence: Evidence) -> int:
 
     The time counts from when the pod and the nodes that the replay chooses for it all existed.
     """
-    chosen_nodes = (evidence.cluster.nodes[name].node for name in evidence.attempt.winners)
+    chosen_nodes = (evidence.cluster.nodes[name].node for name in evidence.attempt.best_nodes)
     seconds = evidence.seconds_together_with(chosen_nodes)
     # A changed copy of the pod, such as one without its scheduling gate, has never waited.
     is_real_pod = evidence.snapshot.get(Pod, evidence.pod.key) is evidence.pod
@@ -362,8 +370,8 @@ class SchedulerSilent(Diagnosis):
         pod = evidence.pod
         if evidence.situation is not Situation.FITS_NOW or pod.status.nominated_node_name:
             return None
-        # `overdue` means that a working scheduler would have tried the pod by now.
-        if not scheduler_need(evidence).overdue or _is_binding_volumes(evidence):
+        # `is_overdue` means that a working scheduler would have tried the pod by now.
+        if not scheduler_need(evidence).is_overdue or _is_binding_volumes(evidence):
             return None
         scheduler = scheduler_pod(evidence)
         key = scheduler.key if scheduler else ""
@@ -394,7 +402,7 @@ class SchedulerSilent(Diagnosis):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         # A scheduler that handles newer pods is running, so do not blame it for being overdue.
-        yield replace(scheduler_need(evidence), certain=not self.handles_newer_pods)
+        yield replace(scheduler_need(evidence), is_expected_on_nodes=not self.handles_newer_pods)
 
 
 def _is_binding_volumes(evidence: Evidence) -> bool:
@@ -441,7 +449,7 @@ def _rows_on_later_pods(evidence: Evidence) -> Iterator[Row]:
     """
     simulations = evidence.waiting_simulations
     is_what_if = evidence.snapshot.has_what_if_changes and evidence.pod_exists
-    if simulations is None or not (is_what_if and evidence.is_featured):
+    if simulations is None or not (is_what_if and evidence.is_explained_in_full):
         return
     outcome = simulations.outcome_for(evidence.pod)
     if outcome is None or outcome.not_checked:
@@ -450,7 +458,7 @@ def _rows_on_later_pods(evidence: Evidence) -> Iterator[Row]:
     yield from eviction_rows(outcome, naming, Label.PREEMPTION)
     if obstacle := what_stops_the_rest(outcome, naming):
         condition = "depending on timing, " if outcome.may_fail else ""
-        yield Row(Label.THEN, f"{condition}{obstacle}", is_computed=True)
+        yield Row(Label.THEN, f"{condition}{obstacle}", is_from_simulation=True)
 
 
 class FitsNow(Diagnosis):
@@ -464,7 +472,9 @@ class FitsNow(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        return cls(evidence.attempt.winners) if evidence.situation is Situation.FITS_NOW else None
+        return (
+            cls(evidence.attempt.best_nodes) if evidence.situation is Situation.FITS_NOW else None
+        )
 
     def state(self, evidence: Evidence) -> str:
         if not evidence.pod.metadata.uid:  # the pod is not in the cluster, so it is not Pending
@@ -481,10 +491,10 @@ class FitsNow(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         attempt = evidence.attempt
         subject = "with your changes, it" if evidence.snapshot.has_what_if_changes else "it"
-        if 0 < len(attempt.feasible) < attempt.node_count:
-            text = f"{subject} fits {len(attempt.feasible)} of {attempt.node_count} nodes"
-            yield Row(Label.NODES, text, is_computed=True)
-        if attempt.by_nomination:
+        if 0 < len(attempt.feasible_nodes) < attempt.node_count:
+            text = f"{subject} fits {len(attempt.feasible_nodes)} of {attempt.node_count} nodes"
+            yield Row(Label.NODES, text, is_from_simulation=True)
+        if attempt.uses_nominated_node:
             yield Row(Label.NODES, f"it is nominated for {self.nodes[0]}, which is tried first")
         if waited := overdue_wait_seconds(evidence):
             yield _long_wait_row(waited)

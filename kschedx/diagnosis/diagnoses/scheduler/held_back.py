@@ -101,7 +101,7 @@ class Gated(Diagnosis):
         if gate is None:
             return f"it waits for the {self._gates_phrase}"
         suffix = ", but names no queue" if self.missing_label else ""
-        return f"it waits for {gate.holder} to {gate.action}{suffix}"
+        return f"it waits for {gate.controller_name} to {gate.action}{suffix}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if gate := self.first_known_gate:
@@ -146,7 +146,7 @@ def _first_known_gate(names: Iterable[str]) -> Gate | None:
 def _holder_of(gate_name: str) -> str:
     """Return the controller that removes a gate, or the domain of the name of an unknown gate."""
     gate = known_gate(gate_name)
-    return gate.holder if gate else _domain_of(gate_name)
+    return gate.controller_name if gate else _domain_of(gate_name)
 
 
 def _domain_of(gate: str) -> str:
@@ -180,7 +180,7 @@ class GangIncomplete(Diagnosis):
         if evidence.attempt.batch is not None:
             return None  # the pod belongs to a batch scheduler, such as Volcano
         count = count_members(pod, evidence.snapshot)
-        if gang.exists and (count >= gang.min_count or not evidence.snapshot.read(Pod)):
+        if gang.exists and (count >= gang.min_count or not evidence.snapshot.was_read(Pod)):
             return None  # the gang is complete, or the missing pods may just not have been read
         return cls(gang.name, gang.min_count, count)
 
@@ -214,7 +214,7 @@ class GangNotChecked(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        gang = gang_of(evidence.pod, evidence.snapshot) if evidence.attempt.winners else None
+        gang = gang_of(evidence.pod, evidence.snapshot) if evidence.attempt.best_nodes else None
         return None if gang is None else cls(gang.name, gang.min_count)
 
     def reason(self, evidence: Evidence) -> str:
@@ -226,6 +226,6 @@ class GangNotChecked(Diagnosis):
             yield Row(Label.NEEDS, f"room for {self.min_count} pods of {self.group} at once")
         else:
             yield Row(Label.UNSURE, f"{self.group} was not read, and may need other pods to fit")
-        if gang is not None and gang.condition:
-            quote = ReportedMessage.of(reason="", message=gang.condition).quote
+        if gang is not None and gang.unschedulable_message:
+            quote = ReportedMessage.of(reason="", message=gang.unschedulable_message).quote
             yield Row(Label.REPORTED, f'"{quote}"')

@@ -57,7 +57,9 @@ def old_pods_with_port(evidence: Evidence) -> list[Pod]:
         return []
     name = deployment_in_name(pod)
     deployment = snapshot.get(Deployment, f"{pod.namespace}/{name}")
-    if not name or (deployment and (deployment.recreates or deployment.limits.max_unavailable)):
+    if not name or (
+        deployment and (deployment.recreates or deployment.rollout_limits.max_unavailable)
+    ):
         return []
     replica_set = pod.name.rpartition("-")[0]
     created = pod.metadata.creation_timestamp
@@ -99,7 +101,7 @@ def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:
         f"its anti-affinity excludes {nodes}",
         (Row(Label.FOUND, f"a pod that its anti-affinity selects on {nodes}: {names}"),),
         StateKind.REPLICA_ON_EVERY_NODE,
-        keeps_message=True,
+        shows_scheduler_message=True,
     )
 
 
@@ -129,7 +131,7 @@ def nominated_in_vain(evidence: Evidence) -> Iterator[ShownState]:
         rows,
         StateKind.NODES_IN_VAIN,
         events[0].source,
-        keeps_message=True,
+        shows_scheduler_message=True,
     )
 
 
@@ -144,12 +146,12 @@ def no_network_plugin(evidence: Evidence) -> Iterator[ShownState]:
         return
     running_names = (pod.name for pod in pods if pod.status.phase == "Running")
     api_server = next((name for name in running_names if name.startswith(_API_SERVER_PREFIX)), "")
-    plugin_name_pattern = known_actor(NeedKind.NETWORK, "").pods
+    plugin_name_pattern = known_actor(NeedKind.NETWORK, "").workload_name_pattern
     if not api_server or any(re.search(plugin_name_pattern, pod.name) for pod in pods):
         return
     yield ShownState(
         "no node is ready, and the input has no pod of a well-known network plugin",
         (Row(Label.FOUND, f"{api_server} runs, so its kubelet and container runtime work"),),
         StateKind.NO_NETWORK_PLUGIN,
-        keeps_message=True,
+        shows_scheduler_message=True,
     )

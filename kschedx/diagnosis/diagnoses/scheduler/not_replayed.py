@@ -6,7 +6,7 @@ nodes are available: 3 Insufficient cpu", put into plain words.
 
 A `ShownState` is something that the input shows directly and that says more than that message, such
 as a scheduling gate or a node that is not Ready. It makes the headline unless its `reason` is
-empty. Its `rows` then replace those on the message, unless it says `keeps_message`.
+empty. Its `rows` then replace those on the message, unless it says `shows_scheduler_message`.
 """
 
 import re
@@ -113,7 +113,7 @@ class NotReplayed(Diagnosis):
         shown = shown_state(evidence)
         recorded = evidence.recorded_message
         replaces_message = (
-            shown is not None and shown.reason and shown.rows and not shown.keeps_message
+            shown is not None and shown.reason and shown.rows and not shown.shows_scheduler_message
         )
         if recorded is not None and not replaces_message:
             yield from recorded.rows(_MAX_REASONS, recorded_origin(evidence))
@@ -145,7 +145,7 @@ class NotReplayed(Diagnosis):
             yield Row(Label.NEEDS, noun_and_names("claim", claims))
 
         if old_pods := old_pods_with_port(evidence):
-            name = evidence.name(old_pods[0].key)
+            name = evidence.relative_name(old_pods[0].key)
             yield Row(Label.FOUND, f"pod {name} is of an older revision, and may hold the port")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
@@ -171,11 +171,11 @@ class NodesNotRead(NotReplayed):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        if evidence.replayed:
+        if evidence.was_replayed:
             return None
         reasons = _recorded_reasons(evidence.pod)
         holders = tuple(_port_holders(evidence)) if PORT_CONFLICT_REASON in reasons else ()
-        return cls(reasons, Node.__name__ in evidence.snapshot.unread, holders)
+        return cls(reasons, Node.__name__ in evidence.snapshot.unreadable_kinds, holders)
 
     def reason(self, evidence: Evidence) -> str:
         if known_reason := self.known_reason(evidence):
@@ -188,7 +188,9 @@ class NodesNotRead(NotReplayed):
         yield from self.message_rows(evidence)
         if self.port_holders:
             key, (port, node) = next(iter(_port_holders(evidence).items()))
-            yield Row(Label.USED_BY, f"pod {evidence.name(key)} holds host port {port} on {node}")
+            yield Row(
+                Label.USED_BY, f"pod {evidence.relative_name(key)} holds host port {port} on {node}"
+            )
         limitation = "you may not list nodes" if self.forbidden else "the input has no nodes"
         # An error about the scheduler's cache names the cause by itself, as a shown state does.
         if shown_state(evidence) or self.has_reason(CACHE_REASON):
@@ -214,8 +216,8 @@ class FieldsNotRead(NotReplayed):
         # `gap` says which of the fields that a replay needs are missing from the input.
         return (
             None
-            if evidence.gap is None
-            else cls(_recorded_reasons(evidence.pod), evidence.gap.lacking)
+            if evidence.input_gap is None
+            else cls(_recorded_reasons(evidence.pod), evidence.input_gap.lacking)
         )
 
     def state(self, evidence: Evidence) -> str:
@@ -237,17 +239,23 @@ class FieldsNotRead(NotReplayed):
             yield Row(Label.FOUND, "no message of a scheduler about it")
         if warning := _best_warning(evidence):
             yield Row.of(Label.REPORTED, warning.summary(evidence.cluster.calendar))
-        if (gap := evidence.gap) is not None:
+        if (gap := evidence.input_gap) is not None:
             yield Row(Label.UNSURE, gap.consequence)
-        if gap is not None and gap.obstacle:
-            yield Row(Label.FOUND, f"one obstacle in the replay: {gap.obstacle}", is_computed=True)
+        if gap is not None and gap.obstacle_clause:
+            yield Row(
+                Label.FOUND,
+                f"one obstacle in the replay: {gap.obstacle_clause}",
+                is_from_simulation=True,
+            )
 
 
 def shown_state(evidence: Evidence) -> ShownState | None:
     """Return the first state that the input shows directly about a Pending pod; None if none."""
     if not evidence.pod.pending:
         return None
-    is_pasted_text = bool(evidence.snapshot.unknown)  # some fields of its objects are unknown
+    is_pasted_text = bool(
+        evidence.snapshot.unknown_fields
+    )  # some fields of its objects are unknown
     finders = _STATE_FINDERS_FOR_TEXT if is_pasted_text else (replica_on_every_node,)
     for find_states in finders:
         for state in find_states(evidence):
@@ -263,7 +271,9 @@ def _best_warning(evidence: Evidence) -> ReportedMessage | None:
     if not evidence.pod.spec.node_name:
         return None
     events = events_of(evidence.snapshot, evidence.pod)
-    warnings = [event for event in events if event.warning and event.reason != "FailedScheduling"]
+    warnings = [
+        event for event in events if event.is_warning and event.reason != "FailedScheduling"
+    ]
     if not warnings:
         return None
     newest = warnings[0]
@@ -299,7 +309,7 @@ def _request_rows(resources: Iterable[str], evidence: Evidence) -> Iterator[Row]
     amounts = []
     for resource in resources:
         if request := requests.get(resource):
-            amounts.append(Unit.of(resource, request, ()).amount(request, needed=True))
+            amounts.append(Unit.of(resource, request, ()).format_with_noun(request, needed=True))
     if not amounts:
         return
     # If the input does not fully show the containers, the real request may be higher.
@@ -327,7 +337,9 @@ def _free_rows_of_only_node(resources: Iterable[str], evidence: Evidence) -> Ite
         yardstick = requests.get(resource) or node.requested[resource]
         if free < yardstick:
             unit = Unit.of(resource, yardstick, (free,))
-            yield Row(Label.FREE, f"at most {unit.amount(free, needed=True)} on {node.name}")
+            yield Row(
+                Label.FREE, f"at most {unit.format_with_noun(free, needed=True)} on {node.name}"
+            )
 
 
 def _port_holders(evidence: Evidence) -> dict[str, tuple[int, str]]:

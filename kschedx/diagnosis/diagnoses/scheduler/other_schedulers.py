@@ -91,7 +91,7 @@ class FargateRefuses(Diagnosis):
         if "size" in self.restrictions:
             requests = evidence.attempt.pod.spec_requests
             amounts = [
-                evidence.unit(resource).amount(requests[resource])
+                evidence.display_unit(resource).format_with_noun(requests[resource])
                 for resource in (CPU, MEMORY)
                 if requests.get(resource)
             ]
@@ -119,7 +119,7 @@ def _restrictions_in_message(refusal: ReportedMessage, found_in_spec: Collection
     """
     codes = [
         RESTRICTION_BY_MEANING[phrase.meaning]
-        for phrase in refusal.phrases
+        for phrase in refusal.known_phrases
         if phrase.meaning in RESTRICTION_BY_MEANING
     ]
     if "ebs" in found_in_spec or "storage" in found_in_spec:
@@ -279,7 +279,7 @@ def _gang_or_workload_of(pod: Pod, evidence: Evidence) -> str:
     gang = label_or_annotation(pod, *GANG_KEYS)
     if not gang:
         return evidence.workload_of(pod)
-    name = evidence.name(f"{pod.namespace}/{gang}")
+    name = evidence.relative_name(f"{pod.namespace}/{gang}")
     return f"gang {name}"
 
 
@@ -348,7 +348,7 @@ class UnknownScheduler(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         name = self.scheduler_name
         # The name is accounted for if it is a typo, or if a workload seems to be that scheduler.
-        is_found = self.similar or evidence.actor(scheduler_need(evidence)).program is not None
+        is_found = self.similar or evidence.find_actor(scheduler_need(evidence)).program is not None
         if not (self.in_use or is_found):
             yield Row(Label.FOUND, f"{name} has placed no pod in the input")
         if self.similar in ("", DEFAULT_NAME):  # unless the pod was meant for yet another scheduler
@@ -363,7 +363,7 @@ class UnknownScheduler(Diagnosis):
         if not self.similar:
             need = scheduler_need(evidence)
             # Blame the scheduler for being overdue only if it was found in the cluster.
-            yield replace(need, certain=evidence.actor(need).program is not None)
+            yield replace(need, is_expected_on_nodes=evidence.find_actor(need).program is not None)
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
         if self.similar == DEFAULT_NAME:

@@ -56,7 +56,7 @@ class ShownState(NamedTuple):
     kind: StateKind
     origin: Origin | None = None
     """The object and field that show the state; None if no single field does."""
-    keeps_message: bool = False
+    shows_scheduler_message: bool = False
     """Whether the rows about the scheduler's message are shown too, and not replaced by `rows`."""
     node: str = ""
     claim: PersistentVolumeClaim | None = None
@@ -162,7 +162,7 @@ def find_tainted_selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
     selector = pod.spec.node_selector
     if pod.spec.node_name or recorded is None or not selector:
         return
-    selected = evidence.target_pools.access.selected
+    selected = evidence.target_pools.node_access.selected
     nodes = [view.node for view in evidence.cluster.nodes.values() if view.name in selected]
     taints_per_node = [untolerated_taints(node.spec.taints, pod.spec.tolerations) for node in nodes]
     if not nodes or not all(taints_per_node):

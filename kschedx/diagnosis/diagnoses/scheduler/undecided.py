@@ -64,14 +64,17 @@ class KindsNotRead(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        # `held` is the verdict of a check that comes before the scheduler even tries the pod.
-        may_be_held = evidence.attempt.held is not None and evidence.attempt.outcome is NOT_CHECKED
+        # `pre_enqueue_rejection` is the verdict of a check that comes before the scheduler even tries the pod.
+        may_be_held = (
+            evidence.attempt.pre_enqueue_rejection is not None
+            and evidence.attempt.outcome is NOT_CHECKED
+        )
         if evidence.situation is not Situation.NOT_CHECKED and not may_be_held:
             return None
         kinds = sorted({cause.kind for cause in _causes_of_unread_objects(evidence)})
-        if not kinds or evidence.attempt.winners:
+        if not kinds or evidence.attempt.best_nodes:
             return None  # nothing is missing, or the pod gets a node all the same
-        return cls(tuple(kinds), forbidden=not evidence.snapshot.unread.isdisjoint(kinds))
+        return cls(tuple(kinds), forbidden=not evidence.snapshot.unreadable_kinds.isdisjoint(kinds))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -128,7 +131,7 @@ def resources_to_save(missing: Collection[str]) -> str:
     if kinds & _STORAGE_KINDS:
         kinds |= _STORAGE_KINDS
     return ",".join(
-        kind.short[0] if kind.short and not kind.custom else kind.resource
+        kind.short_names[0] if kind.short_names and not kind.is_custom else kind.resource
         for kind in ALL
         if kind.name in kinds
     )
@@ -198,8 +201,8 @@ class RuleNotReplayed(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if evidence.situation is not Situation.NOT_CHECKED:
             return None
-        if evidence.attempt.winners:  # the pod gets a node, unless a plugin not modelled objects
-            return cls(evidence.attempt.may_reject)
+        if evidence.attempt.best_nodes:  # the pod gets a node, unless a plugin not modelled objects
+            return cls(evidence.attempt.unmodelled_filters)
         rules = []
         for cause in (*early_causes(evidence), *evidence.causes.all(Cause)):
             if cause.outcome is NOT_CHECKED:
@@ -218,7 +221,7 @@ class RuleNotReplayed(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         rules = join_few_names(self.rules)
-        if evidence.attempt.winners:
+        if evidence.attempt.best_nodes:
             return f"it fits {describe_fitting_nodes(evidence)}, but {rules} may reject it"
         verb = inflect(len(self.rules), "is", "are")
         return f"it was not checked, because {rules} {verb} not modelled"
@@ -227,7 +230,7 @@ class RuleNotReplayed(Diagnosis):
         return f"{join_few_names(self.rules)} may reject it, which was not checked"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        if evidence.attempt.winners:
+        if evidence.attempt.best_nodes:
             rules = inflect(len(self.rules), "that rule", "these rules")
             yield Row(Label.UNSURE, f"kschedx does not replay {rules}")
         yield from scheduler_event_rows(evidence)

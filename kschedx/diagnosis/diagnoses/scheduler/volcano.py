@@ -48,11 +48,11 @@ class GangWaits(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         attempt = evidence.attempt
         pod = evidence.pod
-        if attempt.batch is None or attempt.winners or attempt.held is not None:
+        if attempt.batch is None or attempt.best_nodes or attempt.pre_enqueue_rejection is not None:
             return None  # the pod is not Volcano's, gets a node, or is not tried at all
         group_name = pod.metadata.annotations.get(GROUP_ANNOTATION)
         group_key = f"{pod.namespace}/{group_name}" if group_name else ""
-        if attempt.prefilter is not None:
+        if attempt.prefilter_rejection is not None:
             return cls(group_key, _deciding_cause(evidence, group_key).code)
 
         # The nodes reject this pod. For a lone pod, the usual diagnoses explain that. For a gang
@@ -68,7 +68,7 @@ class GangWaits(Diagnosis):
 
     def _wording(self, evidence: Evidence) -> GangReason:
         """Return the headline's clause, the rows and the outlook of this diagnosis."""
-        if evidence.attempt.prefilter is None:
+        if evidence.attempt.prefilter_rejection is None:
             wording = no_node_reason(f"pod {evidence.pod.name}", evidence)
             rows = Row(Label.WHY, wording.reason), *wording.rows
             return GangReason(_MEMBER_FITS_NO_NODE, rows, wording.outlook)
@@ -78,7 +78,7 @@ class GangWaits(Diagnosis):
             return GangReason(_MEMBER_FITS_NO_NODE, (row,), waiting_outlook("the whole gang fits"))
         batch = evidence.attempt.batch
         gang = batch.groups.get(self.group) if batch else None
-        return gang_reason_of(cause, "a pod of its gang", gang.placed if gang else 0)
+        return gang_reason_of(cause, "a pod of its gang", gang.placed_count if gang else 0)
 
     def reason(self, evidence: Evidence) -> str:
         return self._wording(evidence).reason
@@ -93,7 +93,7 @@ class GangWaits(Diagnosis):
 def _deciding_cause(evidence: Evidence, group_key: str) -> Cause:
     """Return why Volcano does not place the pod, or the other pod of its gang that blocks it."""
     batch = evidence.attempt.batch
-    verdict = evidence.attempt.prefilter
+    verdict = evidence.attempt.prefilter_rejection
     assert batch is not None
     assert verdict is not None
     first_cause = verdict.causes[0]
@@ -106,7 +106,7 @@ def _deciding_cause(evidence: Evidence, group_key: str) -> Cause:
         if member.has_node:
             continue
         if member.traces:  # set only if the nodes were tried for this member, and all rejected it
-            return queues.OtherMemberFailed((evidence.name(member.pod),))
+            return queues.OtherMemberFailed((evidence.relative_name(member.pod),))
         for cause in member.causes:
             if not isinstance(cause, SYMPTOM_CAUSES):
                 return cause

@@ -60,7 +60,7 @@ class ClaimDiagnosis(Diagnosis):
     """The PersistentVolumeClaim, as "namespace/name"."""
 
     @property
-    def name(self) -> str:
+    def claim_name(self) -> str:
         """The claim's name without its namespace, which is always the pod's."""
         return self.claim.partition("/")[2]
 
@@ -83,7 +83,7 @@ def claims_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVol
 
 def first_cause(evidence: Evidence, *kinds: type[C]) -> C | None:
     """Return the first cause of the types `kinds`; None if there is none or the pod gets a node."""
-    if not evidence.pod.spec.volumes or evidence.attempt.winners:
+    if not evidence.pod.spec.volumes or evidence.attempt.best_nodes:
         return None
     return next((cause for kind in kinds for cause in evidence.causes.all(kind)), None)
 
@@ -100,10 +100,10 @@ def unbound_claims(evidence: Evidence) -> list[PersistentVolumeClaim]:
 
 def next_obstacle_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield a row if the scheduler would stop at another claim once this one is repaired."""
-    also_blocked = evidence.also_blocked
+    also_blocked = evidence.further_blockers
     if also_blocked is not None and also_blocked.rejection:
         next_cause = also_blocked.rejection[0]
-        yield Row(Label.THEN, f"it stays Pending: {next_cause.message}", is_computed=True)
+        yield Row(Label.THEN, f"it stays Pending: {next_cause.message}", is_from_simulation=True)
 
 
 def is_from_template(claim: str, evidence: Evidence) -> bool:
@@ -143,10 +143,10 @@ def decisive_volume_problems(evidence: Evidence, *kinds: type[C]) -> dict[str, C
     Only problems of the types `kinds` count, such as a missing CSI driver. They are to blame if
     they occur on every node, or if some node would take the pod without them.
     """
-    if not evidence.pod.spec.volumes or evidence.attempt.winners:
+    if not evidence.pod.spec.volumes or evidence.attempt.best_nodes:
         return {}
     causes = evidence.causes
-    if evidence.attempt.feasible:
+    if evidence.attempt.feasible_nodes:
         return {}  # the pod fits a node, and a batch scheduler refuses it for another reason
     problems: dict[str, C] = {}
     for kind in kinds:
@@ -187,17 +187,17 @@ def other_node_rows(evidence: Evidence, excluded: Mapping[str, Cause]) -> Iterat
     Nodes of pools that the pod is not meant for are left out, unless there are no others.
     """
     nodes = evidence.causes.by_node.keys() - excluded
-    nodes_of_own_pools = nodes - evidence.funnel.foreign
+    nodes_of_own_pools = nodes - evidence.funnel.other_pool_nodes
     return rejection_rows(nodes_of_own_pools or nodes, evidence)
 
 
 class VolumeLocation(Record):
     """The location of a volume, such as a zone: the most specific rule of its node affinity."""
 
-    key: str = ""
+    label_key: str = ""
     """The node label that defines the location; empty if the affinity names no label values."""
-    values: tuple[str, ...] = ()
-    is_local: bool = False
+    label_values: tuple[str, ...] = ()
+    is_node_local: bool = False
     """Whether the volume is on the disks of certain nodes, so that no new node can reach it."""
 
     @classmethod
@@ -216,21 +216,21 @@ class VolumeLocation(Record):
         ]
         # Prefer a node to a zone, and a zone to any other label.
         return min(
-            locations, key=lambda place: (not place.is_local, not place.is_zone), default=cls()
+            locations, key=lambda place: (not place.is_node_local, not place.is_zone), default=cls()
         )
 
     @property
     def is_zone(self) -> bool:
         """Whether the label is that of a zone or a region, such as topology.kubernetes.io/zone."""
-        return topology_word(self.key) in ("zone", "region") and "/" in self.key
+        return topology_word(self.label_key) in ("zone", "region") and "/" in self.label_key
 
     def __str__(self) -> str:
-        names = join_few_names(self.values, "or")
-        if self.is_local:
+        names = join_few_names(self.label_values, "or")
+        if self.is_node_local:
             return f"on {names}"
         if self.is_zone:
-            return f"in {topology_word(self.key)} {names}"
-        return f"on nodes with {self.key}={names}" if self.key else "on certain nodes"
+            return f"in {topology_word(self.label_key)} {names}"
+        return f"on nodes with {self.label_key}={names}" if self.label_key else "on certain nodes"
 
 
 def _is_per_node_label(key: str, snapshot: Snapshot) -> bool:
@@ -255,12 +255,12 @@ def nodes_out_of_reach(evidence: Evidence) -> dict[str, VolumeOutOfReach | Volum
 
 def volume_location_row(place: VolumeLocation, claim: str, evidence: Evidence) -> Row:
     """Return the row that says where a claim's volume makes the pod run."""
-    return Row(Label.NEEDS, f"to run {place}, for claim {evidence.name(claim)}")
+    return Row(Label.NEEDS, f"to run {place}, for claim {evidence.relative_name(claim)}")
 
 
 def unreachable_volume(evidence: Evidence) -> VolumeOutOfReach | VolumeInOtherZone | None:
     """Return the cause about a volume of the pod that no node can reach; None if there is none."""
-    if not evidence.pod.spec.volumes or evidence.attempt.winners:
+    if not evidence.pod.spec.volumes or evidence.attempt.best_nodes:
         return None
     cause_by_volume = {cause.volume: cause for cause in evidence.causes.all(VolumeOutOfReach)}
     for cause in cause_by_volume.values():

@@ -148,8 +148,8 @@ class NoDefaultClass(ClassDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         if self.default_class:
-            return f"its claim {self.name} has not got the default StorageClass yet"
-        return f"its claim {self.name} names no StorageClass, and there is no default"
+            return f"its claim {self.claim_name} has not got the default StorageClass yet"
+        return f"its claim {self.claim_name} names no StorageClass, and there is no default"
 
     def shared_reason(self, evidence: Evidence) -> str:
         if self.default_class:
@@ -234,7 +234,10 @@ def _reports_unbound_claim(attempt: Attempt) -> bool:
 
     The scheduler stops at the first problem that it finds, so another problem can hide the claim.
     """
-    verdicts = (attempt.prefilter, *(trace.reported_verdict for trace in attempt.traces.values()))
+    verdicts = (
+        attempt.prefilter_rejection,
+        *(trace.reported_verdict for trace in attempt.traces.values()),
+    )
     for verdict in filter(None, verdicts):
         # The outcomes above NOT_CHECKED are definite rejections.
         certain_causes = (
@@ -268,7 +271,7 @@ class ClassTopology(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         allowed = join_few_names(self.allowed, "or") or "of no node"
-        yield Row(Label.NEEDS, f"a new volume for claim {evidence.name(self.claim)}")
+        yield Row(Label.NEEDS, f"a new volume for claim {evidence.relative_name(self.claim)}")
         yield Row(Label.FOUND, f"the class has the allowedTopologies {allowed}")
         excluded = decisive_volume_problems(evidence, TopologyNotAllowed)
         # Show the values that the excluded nodes have for the class's topology labels.
@@ -338,14 +341,14 @@ class NoMatchingVolume(ClassDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         if self.nodes_with_volume:
-            return f"no node that could take it has a volume for its claim {self.name}"
-        if self.binds_soon(evidence) or not evidence.snapshot.read(PersistentVolume):
-            return f"its claim {self.name} is not bound to a volume yet"
+            return f"no node that could take it has a volume for its claim {self.claim_name}"
+        if self.binds_soon(evidence) or not evidence.snapshot.was_read(PersistentVolume):
+            return f"its claim {self.claim_name} is not bound to a volume yet"
         claim = self.claim_object(evidence)
         if volume_name := claim.spec.volume_name:
-            return f"its claim {self.name} cannot bind to PersistentVolume {volume_name}"
+            return f"its claim {self.claim_name} cannot bind to PersistentVolume {volume_name}"
         if default := disabled_default_class(claim, evidence.snapshot):
-            return f"its claim {self.name} {_TURNS_OFF_DEFAULT} {default}"
+            return f"its claim {self.claim_name} {_TURNS_OFF_DEFAULT} {default}"
         if nearest := nearest_volumes(claim, evidence.snapshot):
             volume, _ = nearest[0]
             labels = labels_to_add(claim, volume)
@@ -354,7 +357,7 @@ class NoMatchingVolume(ClassDiagnosis):
                     f"volume {volume.name} lacks {inflect(len(labels), 'a label', 'labels')} "
                     "that its claim selects"
                 )
-        return f"no PersistentVolume is available for its claim {self.name}"
+        return f"no PersistentVolume is available for its claim {self.claim_name}"
 
     def shared_reason(self, evidence: Evidence) -> str:
         of_class = f"of class {self.storage_class}" if self.storage_class else "without a class"
@@ -372,7 +375,7 @@ class NoMatchingVolume(ClassDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         claim = self.claim_object(evidence)
         yield volume_needs_row(claim)
-        if not evidence.snapshot.read(PersistentVolume):
+        if not evidence.snapshot.was_read(PersistentVolume):
             yield Row(Label.UNSURE, "the PersistentVolumes were not read, so one may match")
         elif claim.spec.volume_name:
             yield self._named_volume_row(evidence)
@@ -381,8 +384,8 @@ class NoMatchingVolume(ClassDiagnosis):
         if self.storage_class and not claim.spec.volume_name:
             yield Row(Label.FOUND, f"no provisioner for class {self.storage_class}")
         for need in self.needs(evidence):
-            if need.overdue and need.waited:
-                waited = format_roughly(need.waited)
+            if need.is_overdue and need.waited_seconds:
+                waited = format_roughly(need.waited_seconds)
                 yield Row(Label.WHY, f"it has waited for {waited}, although binding takes seconds")
         yield from next_obstacle_rows(evidence)
 
@@ -395,11 +398,11 @@ class NoMatchingVolume(ClassDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.binds_soon(evidence):
-            is_late = any(need.overdue for need in self.needs(evidence))
+            is_late = any(need.is_overdue for need in self.needs(evidence))
             return None if is_late else waiting_outlook("Kubernetes binds the claim to that volume")
         if self.nodes_with_volume:
             return default_outlook(evidence)
-        return STAYS if evidence.snapshot.read(PersistentVolume) else None
+        return STAYS if evidence.snapshot.was_read(PersistentVolume) else None
 
     def binds_soon(self, evidence: Evidence) -> bool:
         """Return whether a volume matches, so that Kubernetes should bind the claim by itself.

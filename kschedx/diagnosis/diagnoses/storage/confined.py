@@ -78,19 +78,24 @@ class VolumeInZone(Diagnosis):
         reaching_count = len(evidence.cluster.nodes) - len(unreachable)
         if not unreachable or not reaching_count:
             return None
-        if evidence.attempt.narrowed_to is not None:
+        if evidence.attempt.prefilter_node_names is not None:
             # Only certain nodes were checked, so it is not known which others reach the volume.
             return None
         cause_by_volume = {cause.volume: cause for cause in unreachable.values()}
         causes = list(cause_by_volume.values())
         # Of several volumes, one on a node's own disk confines the pod the most.
         local_causes = [
-            cause for cause in causes if VolumeLocation.of(cause, evidence.snapshot).is_local
+            cause for cause in causes if VolumeLocation.of(cause, evidence.snapshot).is_node_local
         ]
         cause = local_causes[0] if local_causes else causes[0]
         place = VolumeLocation.of(cause, evidence.snapshot)
         return cls(
-            cause.claim, cause.volume, place.key, place.values, place.is_local, reaching_count
+            cause.claim,
+            cause.volume,
+            place.label_key,
+            place.label_values,
+            place.is_node_local,
+            reaching_count,
         )
 
     @classmethod
@@ -245,7 +250,7 @@ class VolumeInZone(Diagnosis):
             text = (
                 f"{name_or_count_nodes(nodes, evidence)} could take it, but cannot reach the volume"
             )
-            yield Row(Label.NODES, text, is_computed=True)
+            yield Row(Label.NODES, text, is_from_simulation=True)
             return
 
         resource = shortage.resource
@@ -256,8 +261,8 @@ class VolumeInZone(Diagnosis):
             where = f"a node in {zone}, where the volume cannot attach"
         else:
             where = f"{emptiest.name}, which cannot reach the volume"
-        free = evidence.unit(resource).amount(emptiest.free(resource))
-        yield Row(Label.FREE, f"{free} on {where}", is_computed=True)
+        free = evidence.display_unit(resource).format_with_noun(emptiest.free(resource))
+        yield Row(Label.FREE, f"{free} on {where}", is_from_simulation=True)
 
 
 def _remark_on_no_common_node(
@@ -299,7 +304,7 @@ def _remark_on_rejecting_nodes(
     if all(isinstance(obstacle, VolumeOutOfReach) for obstacle in obstacles):
         return
     verb = inflect(len(accessible), "rejects", "reject")
-    subjects = join_names(sorted({obstacle.subject() for obstacle in obstacles}))
+    subjects = join_names(sorted({obstacle.short_label() for obstacle in obstacles}))
     yield make_remark(
         "volume-place-closed",
         f"the volume of claim {cause.claim} is accessible from "
@@ -325,7 +330,7 @@ def _none_can_take_it(count: int, qualifier: str) -> str:
 
 def _describe_pools_elsewhere(evidence: Evidence) -> str:
     """Name the pools that the pod selects, if none of their nodes reaches its volume; else ""."""
-    selected = evidence.target_pools.access.selected
+    selected = evidence.target_pools.node_access.selected
     pools = evidence.target_pools.all_pools.containing(selected)
     unreachable = nodes_out_of_reach(evidence)
     if all(node in unreachable for pool in pools for node in pool.nodes):
@@ -341,16 +346,20 @@ def _groups_reaching_volume(evidence: Evidence) -> list[RejectionGroup]:
     """
     funnel = evidence.funnel
     reaching_nodes = evidence.causes.by_node.keys() - nodes_out_of_reach(evidence)
-    irrelevant = (funnel.foreign | funnel.unavailable).difference(funnel.remaining_nodes)
+    irrelevant = (funnel.other_pool_nodes | funnel.ignored_unavailable_nodes).difference(
+        funnel.remaining_nodes
+    )
     return only_nodes(funnel.groups, (reaching_nodes - irrelevant) or reaching_nodes)
 
 
 def _pools_without_node_there(evidence: Evidence) -> list[str]:
     """Return the pools that the pod selects, if none of their nodes reaches its volume; else []."""
     target_pools = evidence.target_pools
-    if not target_pools.selectors:  # the pod requires no node label that could identify a pool
+    if (
+        not target_pools.required_labels
+    ):  # the pod requires no node label that could identify a pool
         return []
-    pools = target_pools.all_pools.containing(target_pools.access.selected)
+    pools = target_pools.all_pools.containing(target_pools.node_access.selected)
     unreachable = nodes_out_of_reach(evidence)
     are_elsewhere = all(node in unreachable for pool in pools for node in pool.nodes)
     # The name of a pool that is not labelled is made up by kschedx, so users would not know it.

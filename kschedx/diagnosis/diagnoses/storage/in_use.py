@@ -88,9 +88,7 @@ class VolumeElsewhere(ClaimDiagnosis):
     def state(self, evidence: Evidence) -> str:
         node = evidence.pod.spec.node_name
         if not node:
-            return (
-                f"fits {join_best_node_names(evidence.attempt.winners)}, but could not start there"
-            )
+            return f"fits {join_best_node_names(evidence.attempt.best_nodes)}, but could not start there"
         return f"is Pending on {node}" if self.unchecked_driver else f"cannot start on {node}"
 
     def reason(self, evidence: Evidence) -> str:
@@ -105,7 +103,7 @@ class VolumeElsewhere(ClaimDiagnosis):
         is_leaving = self.users_are_terminating(evidence)
         yield Row(
             Label.NEEDS,
-            f"claim {self.name}, whose volume only one node can use at a time (Multi-Attach error)",
+            f"claim {self.claim_name}, whose volume only one node can use at a time (Multi-Attach error)",
         )
         if self.users:
             users = pod_names(self.users, evidence)
@@ -162,7 +160,11 @@ class VolumeElsewhere(ClaimDiagnosis):
 
 def pod_names(keys: Sequence[str], evidence: Evidence) -> str:
     """Describe pods ("namespace/name") in words such as "pod db-0"; "another pod" without keys."""
-    return noun_and_names("pod", [evidence.name(key) for key in keys]) if keys else "another pod"
+    return (
+        noun_and_names("pod", [evidence.relative_name(key) for key in keys])
+        if keys
+        else "another pod"
+    )
 
 
 def _volume_blocking_best_nodes(evidence: Evidence) -> AttachedElsewhere | None:
@@ -170,7 +172,7 @@ def _volume_blocking_best_nodes(evidence: Evidence) -> AttachedElsewhere | None:
 
     Return None if the scheduler finds no node, or if the pod could start on one of its best nodes.
     """
-    best_nodes = evidence.attempt.winners
+    best_nodes = evidence.attempt.best_nodes
     if not best_nodes:
         return None
     volume_by_node = unattachable_nodes(evidence.pod, best_nodes, evidence.cluster)
@@ -197,7 +199,7 @@ class VolumeInUse(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         if (claim_in_use := first_cause(evidence, ClaimInUse)) is not None:
-            volume = f"claim {evidence.name(claim_in_use.claim)}"
+            volume = f"claim {evidence.relative_name(claim_in_use.claim)}"
             return cls(volume, exclusive_claim=True, users=claim_in_use.pods)
         # Unlike a ReadWriteOncePod claim, a disk rules out only the nodes of the pods that use it.
         disk_conflicts = list(problems_on_usable_nodes(evidence, DiskInUse).values())

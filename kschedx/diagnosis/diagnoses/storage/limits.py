@@ -174,7 +174,9 @@ class StorageFull(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         no_node = _no_node_phrase(evidence)
-        return f"{no_node} has enough free storage for its claim {evidence.name(self.claim)}"
+        return (
+            f"{no_node} has enough free storage for its claim {evidence.relative_name(self.claim)}"
+        )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         wanted, largest = format_amounts(STORAGE, self.wanted_bytes, self.largest_bytes)
@@ -229,7 +231,7 @@ class VolumeLimit(Diagnosis):
         def distance_from_fitting(node: str) -> tuple[bool, int]:
             cause = causes[node]
             exceeds_limit_alone = cause.adding > cause.limit
-            return exceeds_limit_alone, cause.short_by()
+            return exceeds_limit_alone, cause.missing_amount()
 
         closest_node = min(causes, key=distance_from_fitting)
         closest = causes[closest_node]
@@ -249,7 +251,7 @@ class VolumeLimit(Diagnosis):
         The scheduler knows no volume limit for such a node.
         """
         snapshot = evidence.snapshot
-        best_nodes = evidence.attempt.winners
+        best_nodes = evidence.attempt.best_nodes
         registrations: set[tuple[str, str]] = set()  # pairs of a driver and a node
         if best_nodes:
             for csi_node in snapshot.all(CSINode).values():

@@ -6,7 +6,7 @@ Its `needs` say what the pod waits for, so that kschedx can go on to examine the
 should provide it, such as the driver's own pods.
 
 `evidence.attempt` is the scheduler's replayed attempt. Its `traces` has the nodes that it checked,
-`feasible` those that the pod fits, and `winners` the best of these. A *static* StorageClass has no
+`feasible_nodes` those that the pod fits, and `best_nodes` the best of these. A *static* StorageClass has no
 provisioner.
 """
 
@@ -84,7 +84,7 @@ class AwaitedClaim(Record):
         yield Row(Label.NEEDS, f"the provisioner {self.driver}", is_detail=True)
         if not self.node:
             yield from next_obstacle_rows(evidence)
-        elif self.node in evidence.attempt.feasible:
+        elif self.node in evidence.attempt.feasible_nodes:
             yield Row(Label.NODES, f"the pod fits {self.node}, once it has the volume")
         if recorded_binding_failure(evidence.pod):
             text = "the scheduler has waited for the volume in vain, and tries again"
@@ -95,7 +95,7 @@ def awaited_claims(evidence: Evidence) -> Iterator[AwaitedClaim]:
     """Yield the pod's unbound claims whose volumes a provisioner has to create."""
     attempt = evidence.attempt
     snapshot = evidence.snapshot
-    if not attempt.traces and attempt.prefilter is None:
+    if not attempt.traces and attempt.prefilter_rejection is None:
         return  # the scheduler has neither checked a node nor rejected the pod beforehand
     immediate_claims = unbound_claims(evidence)
     for _, claim in claims_of(evidence.pod, snapshot):
@@ -110,10 +110,10 @@ def awaited_claims(evidence: Evidence) -> Iterator[AwaitedClaim]:
         elif claim in immediate_claims and not bindable_volume_name(claim, snapshot):
             # With Immediate binding, the provisioner begins as soon as the claim exists.
             yield AwaitedClaim(claim, storage_class, driver, "", requested=True)
-        elif attempt.winners and not bindable_volume_name(claim, snapshot):
+        elif attempt.best_nodes and not bindable_volume_name(claim, snapshot):
             # No node is selected now. Only a recorded failure shows an earlier request.
             requested = bool(recorded_binding_failure(evidence.pod))
-            yield AwaitedClaim(claim, storage_class, driver, attempt.winners[0], requested)
+            yield AwaitedClaim(claim, storage_class, driver, attempt.best_nodes[0], requested)
 
 
 def _awaited_claim(key: str, evidence: Evidence) -> AwaitedClaim:
@@ -125,7 +125,7 @@ def bindable_volume_name(claim: PersistentVolumeClaim, snapshot: Snapshot) -> st
     """Return the name of an existing volume that the claim could bind to, or else ""."""
     try:
         finder = VolumeMatcher(snapshot.all(PersistentVolume).values(), Release().minor)
-        volume = finder.matches(claim).volume_for_any_node(())
+        volume = finder.matching_volumes(claim).volume_for_any_node(())
     except SelectorError:
         return ""
     return volume.name if volume is not None else ""
@@ -133,7 +133,9 @@ def bindable_volume_name(claim: PersistentVolumeClaim, snapshot: Snapshot) -> st
 
 def driver_need(driver: str, evidence: Evidence) -> Need:
     """Return the need for a CSI driver on the nodes that fit the pod, or else on all nodes."""
-    return Need(NeedKind.MOUNT, driver, tuple(evidence.attempt.feasible or evidence.cluster.nodes))
+    return Need(
+        NeedKind.MOUNT, driver, tuple(evidence.attempt.feasible_nodes or evidence.cluster.nodes)
+    )
 
 
 def is_driver_installed(driver: str, evidence: Evidence) -> bool:
@@ -143,7 +145,7 @@ def is_driver_installed(driver: str, evidence: Evidence) -> bool:
     if evidence.snapshot.get(CSIDriver, driver) is not None:
         return True
     # POSSIBLE is the lowest certainty, which an actor also has if no workload was found.
-    return any(evidence.actor(need).certainty is not Certainty.POSSIBLE for need in needs)
+    return any(evidence.find_actor(need).certainty is not Certainty.POSSIBLE for need in needs)
 
 
 class ProvisioningFailed(ClaimDiagnosis):
@@ -178,10 +180,12 @@ class ProvisioningFailed(ClaimDiagnosis):
     def reason(self, evidence: Evidence) -> str:
         failure = provisioning_failure(self.claim_object(evidence), evidence)
         if zone := zone_without_node(failure, evidence):
-            return f"its claim {self.name} needs a volume in zone {zone}, which has no node"
-        quotation = f' ("{failure.gist}")' if failure and failure.gist else ""
+            return f"its claim {self.claim_name} needs a volume in zone {zone}, which has no node"
+        quotation = f' ("{failure.short_excerpt}")' if failure and failure.short_excerpt else ""
         provisioner = f"the provisioner {self.driver}" if self.driver else "Kubernetes"
-        return f"{provisioner} fails to create the volume for its claim {self.name}{quotation}"
+        return (
+            f"{provisioner} fails to create the volume for its claim {self.claim_name}{quotation}"
+        )
 
     def origin(self, evidence: Evidence) -> Origin | None:
         failure = provisioning_failure(self.claim_object(evidence), evidence)
@@ -228,8 +232,8 @@ def zone_without_node(failure: ReportedMessage | None, evidence: Evidence) -> st
 
     Return "" if the failure names no such zone, or if the zone has a node by now.
     """
-    phrase = failure.phrase(Meaning.NO_NODE_IN_ZONE) if failure else None
-    zone = phrase.names[0] if phrase and phrase.names else ""
+    phrase = failure.find_phrase(Meaning.NO_NODE_IN_ZONE) if failure else None
+    zone = phrase.object_names[0] if phrase and phrase.object_names else ""
     return "" if zone in zones_with_nodes(evidence) else zone
 
 
@@ -250,7 +254,7 @@ def provisioning_failure(
     is_about_class = event.meaning in (Meaning.MISSING_CLASS, Meaning.NO_CLASS)
     # Without a class, no provisioner is involved. classes.py explains that if the classes were
     # read, and shown_claims.py if the input is pasted text, which has unknown fields.
-    if is_about_class and (snapshot.read(StorageClass) or snapshot.unknown):
+    if is_about_class and (snapshot.was_read(StorageClass) or snapshot.unknown_fields):
         return None
     return event
 
@@ -376,14 +380,14 @@ class VolumeNotCreated(ClaimDiagnosis):
         for awaited in awaited_claims(evidence):
             # If the pod no longer fits the selected node, a volume there would not help. The node
             # is "" for a class that binds immediately.
-            if awaited.requested and awaited.node in ("", *evidence.attempt.feasible):
+            if awaited.requested and awaited.node in ("", *evidence.attempt.feasible_nodes):
                 key = key_of(awaited.claim)
-                overdue = _volume_need(awaited, evidence).overdue
+                overdue = _volume_need(awaited, evidence).is_overdue
                 return cls(key, awaited.storage_class.name, awaited.driver, overdue)
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        text = f"the provisioner {self.driver} has not created the volume for its claim {self.name}"
+        text = f"the provisioner {self.driver} has not created the volume for its claim {self.claim_name}"
         return text if self.overdue else f"{text} yet"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -427,7 +431,7 @@ def _volume_need(awaited: AwaitedClaim, evidence: Evidence) -> Need:
     waited_seconds = 0
     reminder = latest_event(evidence.snapshot, claim, "ExternalProvisioning")
     if reminder is not None:
-        waited_seconds = reminder.times * _REMINDER_SECONDS
+        waited_seconds = reminder.occurrence_count * _REMINDER_SECONDS
         waited_seconds += evidence.seconds_since(reminder.seen_at) or 0
     # Without this condition, the scheduler's first attempt chose the node. So the wait began as
     # soon as both the pod and the claim existed.
@@ -438,4 +442,4 @@ def _volume_need(awaited: AwaitedClaim, evidence: Evidence) -> Need:
     if not awaited.node:  # the class binds immediately, so the wait began with the claim
         claim_age = evidence.seconds_since(claim.metadata.creation_timestamp)
         waited_seconds = max(waited_seconds, claim_age or 0)
-    return Need(NeedKind.VOLUME, awaited.driver, waited=waited_seconds)
+    return Need(NeedKind.VOLUME, awaited.driver, waited_seconds=waited_seconds)

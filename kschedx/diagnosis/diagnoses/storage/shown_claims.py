@@ -100,7 +100,7 @@ def states_of_claim(
     storage_class = snapshot.get(StorageClass, class_name)
     is_class_name_known = unknown.CLAIM_CLASS not in snapshot.unknown_fields_of(claim)
     # The part of the event's message which says that the StorageClass was not found, if any.
-    missing_class_phrase = event and event.phrase(Meaning.MISSING_CLASS)
+    missing_class_phrase = event and event.find_phrase(Meaning.MISSING_CLASS)
     # Volumes that are created by hand need only the name of a class, not the object.
     class_has_volumes = class_name in map(volume_class, snapshot.all(PersistentVolume).values())
     # A static class has no provisioner. Without the class, the scheduler's message may show that.
@@ -131,7 +131,9 @@ def states_of_claim(
         reason = f"no volume is available for {subject}"
         yield make_state(reason, [*event_rows, *volume_rows], StateKind.NO_VOLUME)
     elif missing_class_phrase:
-        missing_name = missing_class_phrase.names[0] if missing_class_phrase.names else ""
+        missing_name = (
+            missing_class_phrase.object_names[0] if missing_class_phrase.object_names else ""
+        )
         reason = f"{subject} needs StorageClass {missing_name}, which was not found"
         yield make_state(reason, all_rows, StateKind.CLASS_MISSING, name=missing_name)
     elif is_class_name_known and storage_class is None and all_rows:
@@ -160,7 +162,7 @@ def _class_rows(snapshot: Snapshot) -> Iterator[Row]:
     if names:
         noun = inflect(len(names), "only StorageClass", "StorageClasses")
         yield _found_row(f"{noun} {join_names(names)} in the input")
-    elif snapshot.read(StorageClass):
+    elif snapshot.was_read(StorageClass):
         yield _found_row("no StorageClass at all")
 
 
@@ -225,5 +227,5 @@ def _volume_rows(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[R
         yield _found_row(f"{format_count(len(volumes), 'volume')} in the input, and no match")
         for phrase in phrases[closest][:2]:
             yield _found_row(f"volume {closest} {phrase}")
-    elif snapshot.read(PersistentVolume):
+    elif snapshot.was_read(PersistentVolume):
         yield _found_row("no PersistentVolume at all")

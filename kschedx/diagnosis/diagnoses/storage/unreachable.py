@@ -78,7 +78,7 @@ class ClaimTiedToNode(ClaimDiagnosis):
             or "cannot take it"
         )
         node_state = obstacle if self.node_exists else "no longer exists"
-        return f"its claim {self.name} is tied to {self.node}, which {node_state}"
+        return f"its claim {self.claim_name} is tied to {self.node}, which {node_state}"
 
     def shared_reason(self, evidence: Evidence) -> str:
         node_state = "rejects it" if self.node_exists else "is gone"
@@ -155,7 +155,9 @@ class VolumeNodeGone(ClaimDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         nodes = join_few_names(self.nodes, "or")
-        yield Row(Label.NEEDS, f"to run on {nodes}, for the local volume of claim {self.name}")
+        yield Row(
+            Label.NEEDS, f"to run on {nodes}, for the local volume of claim {self.claim_name}"
+        )
         if self.may_be_misnamed(evidence):
             names = nearest_first(self.nodes[0], evidence.cluster.nodes)
             yield Row(Label.FOUND, noun_and_names("node", names))
@@ -201,8 +203,10 @@ def _missing_nodes(
     """Return the nodes to which a local volume is tied, if none of them exists; otherwise ()."""
     place = VolumeLocation.of(cause, evidence.snapshot)
     nodes = evidence.cluster.nodes.values()
-    any_exists = any({node.name, node.labels.get(place.key)} & set(place.values) for node in nodes)
-    return place.values if place.is_local and not any_exists else ()
+    any_exists = any(
+        {node.name, node.labels.get(place.label_key)} & set(place.label_values) for node in nodes
+    )
+    return place.label_values if place.is_node_local and not any_exists else ()
 
 
 class VolumeUnreachable(ClaimDiagnosis):
@@ -231,7 +235,7 @@ class VolumeUnreachable(ClaimDiagnosis):
             return None
         place = VolumeLocation.of(cause, evidence.snapshot)
         unlabelled = tuple(islice(_unlabelled_nodes(place, evidence), MAX_NAMED_OBJECTS))
-        return cls(cause.claim, cause.volume, place.key, place.values, unlabelled)
+        return cls(cause.claim, cause.volume, place.label_key, place.label_values, unlabelled)
 
     @property
     def place(self) -> VolumeLocation:
@@ -254,9 +258,11 @@ class VolumeUnreachable(ClaimDiagnosis):
         cause = unreachable_volume(evidence)
         wanted = join_few_names(cause.wanted, "or") if cause is not None else ""
         if wanted:
-            yield Row(Label.NEEDS, f"a node with {wanted}, for claim {self.name}")
+            yield Row(Label.NEEDS, f"a node with {wanted}, for claim {self.claim_name}")
         else:
-            yield Row(Label.FOUND, f"an empty node affinity in the volume of claim {self.name}")
+            yield Row(
+                Label.FOUND, f"an empty node affinity in the volume of claim {self.claim_name}"
+            )
         if self.unlabelled:
             yield Row(
                 Label.FOUND,
@@ -281,8 +287,11 @@ def _unlabelled_nodes(place: VolumeLocation, evidence: Evidence) -> Iterator[str
     For a local volume, a node's place is its name. Otherwise it is its standard zone label.
     """
     for node in evidence.cluster.nodes.values():
-        node_place = node.name if place.is_local else node.labels.get(ZONE)
-        if node_place in place.values and node.labels.get(place.key) not in place.values:
+        node_place = node.name if place.is_node_local else node.labels.get(ZONE)
+        if (
+            node_place in place.label_values
+            and node.labels.get(place.label_key) not in place.label_values
+        ):
             yield node.name
 
 
@@ -327,7 +336,11 @@ class VolumeLabelConflict(Diagnosis):
             Label.NEEDS, f"to run on a node with {label}, by the label of volume {self.volume}"
         )
         yield Row(Label.NEEDS, f"to run {self.affinity}, by the node affinity of that volume")
-        yield Row(Label.FOUND, f"claim {evidence.name(self.claim)} is bound to it", is_detail=True)
+        yield Row(
+            Label.FOUND,
+            f"claim {evidence.relative_name(self.claim)} is bound to it",
+            is_detail=True,
+        )
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return STAYS
@@ -364,7 +377,7 @@ class VolumesApart(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         claims_by_place: dict[str, list[str]] = {}
         for claim, place in zip(self.claims, self.places, strict=True):
-            claims_by_place.setdefault(place, []).append(evidence.name(claim))
+            claims_by_place.setdefault(place, []).append(evidence.relative_name(claim))
         for place, names in claims_by_place.items():
             yield Row(Label.NEEDS, f"{noun_and_names('claim', names)} {place}")
 

@@ -108,15 +108,13 @@ class ClaimMissing(ClassDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         if self.quota:
-            return (
-                f"its claim {self.name} does not exist, and ResourceQuota {self.quota} forbids it"
-            )
-        return f"its claim {self.name} does not exist"
+            return f"its claim {self.claim_name} does not exist, and ResourceQuota {self.quota} forbids it"
+        return f"its claim {self.claim_name} does not exist"
 
     def shared_reason(self, evidence: Evidence) -> str:
         if self.creator:
             return "its claim has not been created"
-        return f"its claim {self.name} does not exist"
+        return f"its claim {self.claim_name} does not exist"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.quota:
@@ -124,7 +122,11 @@ class ClaimMissing(ClassDiagnosis):
             yield Row(Label.QUOTA, usage)
         elif self.creator:
             need = controller_need(evidence)
-            late = f", but has not in {format_roughly(need.waited or 0)}" if need.overdue else ""
+            late = (
+                f", but has not in {format_roughly(need.waited_seconds or 0)}"
+                if need.is_overdue
+                else ""
+            )
             yield Row(Label.WHY, f"{self.creator} should create the claim from its template{late}")
         else:
             yield from self._existing_claim_rows(evidence)
@@ -133,7 +135,9 @@ class ClaimMissing(ClassDiagnosis):
     def _existing_claim_rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield a row on the existing claims that the pod's author may have meant."""
         claims = evidence.snapshot.all(PersistentVolumeClaim).values()
-        other_namespaces = sorted(claim.namespace for claim in claims if claim.name == self.name)
+        other_namespaces = sorted(
+            claim.namespace for claim in claims if claim.name == self.claim_name
+        )
         if similar := self.similar_claim_name(evidence):
             yield Row(Label.FOUND, f"claim {similar}, with a similar name")
         elif other_namespaces:
@@ -152,11 +156,11 @@ class ClaimMissing(ClassDiagnosis):
         if self.creator:
             yield controller_need(evidence, certain=self.is_ephemeral and evidence.has_no_events)
         elif not self.similar_claim_name(evidence):
-            yield Need.of_object("claim", self.name)
+            yield Need.of_object("claim", self.claim_name)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         is_misspelt = not self.creator and self.similar_claim_name(evidence)
-        if self.quota or is_misspelt or controller_need(evidence).overdue:
+        if self.quota or is_misspelt or controller_need(evidence).is_overdue:
             return STAYS
         return waiting_outlook(
             f"{self.creator} creates the claim" if self.creator else "the claim exists"
@@ -176,13 +180,13 @@ class ClaimMissing(ClassDiagnosis):
             for key, claim in claims
             if key not in mounted and claim.namespace == evidence.pod.namespace
         )
-        return likely_intended_name(self.name, unmounted_names)
+        return likely_intended_name(self.claim_name, unmounted_names)
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
         if not (self.is_ephemeral or self.creator) and (
             similar := self.similar_claim_name(evidence)
         ):
-            yield MeantValue("claimName", self.name, similar)
+            yield MeantValue("claimName", self.claim_name, similar)
 
 
 def missing_claim_refusals(claim: str, evidence: Evidence) -> Iterator[QuotaRefusal]:
@@ -202,7 +206,7 @@ def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
     pod = evidence.pod
     snapshot = evidence.snapshot
     for refusal in missing_claim_refusals(claim, evidence):
-        yield refusal.name, refusal.clause
+        yield refusal.object_name, refusal.clause
 
     # A quota that is used up refuses any claim, even one of which nothing is known.
     for _, quota in sorted(snapshot.all(ResourceQuota).items()):
@@ -280,7 +284,7 @@ class ClaimTerminating(ClaimDiagnosis):
 
     def user_names(self, evidence: Evidence) -> str:
         """Describe the pods that use the claim, in words such as "pod db-0"."""
-        return noun_and_names("pod", [evidence.name(key) for key in self.users])
+        return noun_and_names("pod", [evidence.relative_name(key) for key in self.users])
 
     def all_finished(self, evidence: Evidence) -> bool:
         """Return whether some pods use the claim, and all of them have succeeded or failed."""

@@ -122,7 +122,7 @@ class HeldByDeadNode(WorkloadDiagnosis):
                 yield Row(
                     Label.THEN,
                     "a replacement needs a new node that reaches "
-                    f"the volume of claim {evidence.name(claim)}",
+                    f"the volume of claim {evidence.relative_name(claim)}",
                 )
                 return
 
@@ -142,7 +142,7 @@ class PodsOnDeadNode(WorkloadDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         subject = subject_of(evidence)
-        dead = DeadNodes.among(active_pods(subject.pods), evidence.snapshot)
+        dead = DeadNodes.hosting(active_pods(subject.pods), evidence.snapshot)
         if dead is None or not isinstance(subject.item, PodOwner):
             return None
         # Pods that fail on healthy nodes hold up the workload, whatever becomes of the dead node.

@@ -26,12 +26,12 @@ class Denied(Refused):
     @property
     def rule(self) -> str:
         """The violated rule in words, which name the webhook or policy that denies the pods."""
-        denying_object = self.kind.name_object(self.name)
+        denying_object = self.kind.describe_object(self.name)
         return f"the rule of {denying_object}"
 
     def message(self, evidence: Evidence) -> str:
         """Return the denial as the controller has recorded it, or "" if there is no record."""
-        report = self.refusal(evidence).report
+        report = self.refusal(evidence).reported_message
         return report.text if report else ""
 
 

@@ -65,7 +65,7 @@ class RecoversByItself(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        forecast = evidence.recovery
+        forecast = evidence.recovery_forecast
         if forecast is None:
             return None
         may_pause = _may_pause_long(evidence)
@@ -74,11 +74,16 @@ class RecoversByItself(WorkloadDiagnosis):
             has_old_pods = forecast.is_rollout and forecast.outcome.ready_before
             if not has_old_pods or _has_missed_retry(evidence):
                 return None
-        return cls(forecast.stopping, forecast.starting, forecast.seconds, may_pause)
+        return cls(
+            forecast.stopping_pod_keys,
+            forecast.starting_pod_keys,
+            forecast.seconds_until_ready,
+            may_pause,
+        )
 
     def state(self, evidence: Evidence) -> str:
-        assert evidence.recovery is not None
-        if evidence.recovery.is_rollout:
+        assert evidence.recovery_forecast is not None
+        if evidence.recovery_forecast.is_rollout:
             return "is rolling out"
         if subject_of(evidence).state.missing:
             return f"{super().state(evidence)} for now"
@@ -124,26 +129,30 @@ def rows_on_later_trouble(evidence: Evidence) -> Iterator[Row]:
     outcome = forecast.outcome
     naming = Naming(evidence.cluster, evidence.pod.namespace)
     if outcome.harm.most:
-        victims = naming.pods([key for loss in outcome.harm.losses for key in loss.pods])
-        yield Row(Label.THEN, f"its new pods may preempt {victims}", is_computed=True)
+        victims = naming.describe_pods([key for loss in outcome.harm.losses for key in loss.pods])
+        yield Row(Label.THEN, f"its new pods may preempt {victims}", is_from_simulation=True)
     stop = outcome.stop
     if stop is None or stop.code not in LACKING_STOP_CODES:
         return
     if stop.code is StopCode.REFUSED and not outcome.nodes:
         return  # No pod gets further, and the diagnosis has named the refusal.
     has_name = stop.pod and workload_kind(outcome.workload.kind).has_ordinals
-    obstacle = describe_stop(stop, f"the new {naming.name(stop.pod)}" if has_name else "a new pod")
+    obstacle = describe_stop(
+        stop, f"the new {naming.short_name(stop.pod)}" if has_name else "a new pod"
+    )
     verdict = "may not be" if outcome.may_fail else "is not"
-    yield Row(Label.THEN, f"waiting {verdict} enough: later, {obstacle}", is_computed=True)
+    yield Row(Label.THEN, f"waiting {verdict} enough: later, {obstacle}", is_from_simulation=True)
 
 
 def _awaited_quota(evidence: Evidence) -> str:
     """Return the name of the ResourceQuota that has no room for the next pod; empty if none."""
-    forecast = evidence.recovery
+    forecast = evidence.recovery_forecast
     if forecast is None or not forecast.outcome.nodes:  # It needs no further pod.
         return ""
     causes = subject_of(evidence).state.not_created
-    quotas = (evidence.name(cause.quota) for cause in causes if isinstance(cause, QuotaRefusal))
+    quotas = (
+        evidence.relative_name(cause.quota) for cause in causes if isinstance(cause, QuotaRefusal)
+    )
     return next(quotas, "")
 
 
@@ -151,7 +160,7 @@ def _may_pause_long(evidence: Evidence) -> bool:
     """Return whether the workload's controller is refused, and not known to be so only briefly."""
     subject = subject_of(evidence)
     is_refused = any(
-        cause.report or cause.code == REFUSAL_ENDED for cause in subject.state.not_created
+        cause.reported_message or cause.code == REFUSAL_ENDED for cause in subject.state.not_created
     )
     if not is_refused:
         return False

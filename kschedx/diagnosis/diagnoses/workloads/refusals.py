@@ -60,8 +60,8 @@ from kschedx.rows.row import Label, Row
 def recorded_refusal(evidence: Evidence) -> ReportedMessage | None:
     """Return the API server's refusal as the controller has recorded it; None without a record."""
     for cause in subject_of(evidence).state.not_created:
-        if cause.report:
-            return cause.report
+        if cause.reported_message:
+            return cause.reported_message
     return None
 
 
@@ -91,7 +91,7 @@ class Refused(WorkloadDiagnosis):
             refusal = refusal_in(recorded)
         if refusal is None or refusal.code != cls.code:
             return None
-        return cls(refusal.name)
+        return cls(refusal.object_name)
 
     @property
     def kind(self) -> RefusalKind:
@@ -110,7 +110,7 @@ class Refused(WorkloadDiagnosis):
             refused = "them"  # the headline has just mentioned the missing pods
         else:
             refused = "new pods"
-        return text.format(it=self.kind.name_object(self.name), them=refused)
+        return text.format(it=self.kind.describe_object(self.name), them=refused)
 
     def refusal(self, evidence: Evidence) -> CreationRefusal:
         """Return the replayed refusal, or else the one that the controller reports."""
@@ -133,12 +133,12 @@ class Refused(WorkloadDiagnosis):
         refusal = self.refusal(evidence)
         return (
             self.fill_template(self.kind.cause, evidence)
-            if refusal.report
+            if refusal.reported_message
             else refusal_reason(refusal)
         )
 
     def origin(self, evidence: Evidence) -> Origin | None:
-        report = self.refusal(evidence).report
+        report = self.refusal(evidence).reported_message
         return report.source if report else None
 
     def refusal_rows(self, evidence: Evidence) -> Iterable[Row]:
@@ -200,7 +200,7 @@ class ObjectMissing(Refused):
         return class_rows(self.refusal(evidence), evidence.snapshot)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        yield Need.of_object(self.kind.noun, self.name)
+        yield Need.of_object(self.kind.object_kind, self.name)
 
 
 class PriorityClassMissing(ObjectMissing):
@@ -254,8 +254,8 @@ class WebhookFails(Refused):
         recorded = recorded_refusal(evidence)
         # The error may name the webhook's Service, in the form "name.namespace".
         for meaning in (Meaning.SERVICE, Meaning.NO_ENDPOINTS):
-            if recorded and (phrase := recorded.phrase(meaning)) and phrase.names:
-                name, _, namespace = phrase.names[0].partition(".")
+            if recorded and (phrase := recorded.find_phrase(meaning)) and phrase.object_names:
+                name, _, namespace = phrase.object_names[0].partition(".")
                 yield Need(NeedKind.WEBHOOK, f"{namespace}/{name}")
                 return
 
@@ -340,7 +340,7 @@ class QuotaExceeded(Refused):
 
     def is_quota_missing(self, evidence: Evidence) -> bool:
         """Return whether the pods are refused for lack of a quota with their scope."""
-        report = self.refusal(evidence).report
+        report = self.refusal(evidence).reported_message
         return report is not None and lacks_scoped_quota(report)
 
     def reason(self, evidence: Evidence) -> str:
@@ -374,8 +374,8 @@ class QuotaExceeded(Refused):
         if not isinstance(refusal, QuotaRefusal) or refusal.is_miscounted:
             return None
         pods = pods_in_namespace(evidence.snapshot, evidence.pod.namespace)
-        # `need` is 0 if the pod omits a request or limit that the quota requires.
-        fits_empty_quota = 0 < refusal.need <= refusal.hard
+        # `requested_amount` is 0 if the pod omits a request or limit that the quota requires.
+        fits_empty_quota = 0 < refusal.requested_amount <= refusal.hard
         if fits_empty_quota and any(map(_ends_by_itself, pods)):
             return waiting_outlook("other pods of the namespace end")
         return STAYS
@@ -391,7 +391,7 @@ def _default_request_rows(refusal: QuotaRefusal, evidence: Evidence) -> Iterator
     """Yield a row if the refused request is the default of a LimitRange."""
     resource = counted_resource(refusal.resource)
     limit_ranges = evidence.snapshot.all(LimitRange).values()
-    is_request = refusal.need and refusal.resource in (resource, f"requests.{resource}")
+    is_request = refusal.requested_amount and refusal.resource in (resource, f"requests.{resource}")
     if not is_request:
         return
     # A container with a limit and no request gets that limit as its request, and no default.

@@ -209,7 +209,7 @@ class SelectsNoNode(WorkloadDiagnosis):
         is_absent = self.label not in evidence.cluster.nodes[self.node].labels
         # An agent in the cluster may be meant to set the label.
         if is_absent and is_set_by_a_product(self.label):
-            yield Need(NeedKind.LABEL, self.label, (self.node,), certain=False)
+            yield Need(NeedKind.LABEL, self.label, (self.node,), is_expected_on_nodes=False)
 
 
 class ControllerSilent(WorkloadDiagnosis):
@@ -239,7 +239,7 @@ class ControllerSilent(WorkloadDiagnosis):
         return f"its controller has not seen {'its latest change' if is_change else 'it'}"
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        yield Need(NeedKind.PODS, self.controller, waited=self.seconds)
+        yield Need(NeedKind.PODS, self.controller, waited_seconds=self.seconds)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return waiting_outlook("the controller has seen it, which normally takes seconds")
@@ -439,7 +439,7 @@ class PodNameTaken(WorkloadDiagnosis):
         return f"pod {other.name} of an earlier StatefulSet with that name {state}"
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waiting_outlook(f"pod {evidence.name(self.pod)} is gone")
+        return waiting_outlook(f"pod {evidence.relative_name(self.pod)} is gone")
 
 
 class RolloutHeld(WorkloadDiagnosis):
@@ -597,4 +597,4 @@ class NoPendingPod(WorkloadDiagnosis):
             yield Need(NeedKind.NETWORK, "", (node.name,))
         for taint in node.spec.taints:
             if is_set_by_a_product(taint.key):
-                yield Need(NeedKind.TAINT, taint.key, (node.name,), certain=False)
+                yield Need(NeedKind.TAINT, taint.key, (node.name,), is_expected_on_nodes=False)

@@ -266,7 +266,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         return self.spec.strategy.canary or CanaryStrategy()
 
     @property
-    def settings(self) -> UpdateSettings:
+    def strategy_settings(self) -> UpdateSettings:
         """The strategy in use, blue-green or canary, for reading the settings that both have."""
         return self.spec.strategy.blue_green or self.canary
 
@@ -332,10 +332,10 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         return replace(self, referenced=ReferencedTemplate(source.template, source.selector))
 
     @property
-    def limits(self) -> RolloutLimits:
+    def rollout_limits(self) -> RolloutLimits:
         """The values of maxSurge and maxUnavailable, as numbers of pods."""
         replicas = self.replicas
-        max_unavailable = self.settings.max_unavailable
+        max_unavailable = self.strategy_settings.max_unavailable
         unavailable = scaled_value(max_unavailable, replicas, default="25%", round_up=False)
         if self.spec.strategy.blue_green is not None:
             return RolloutLimits(0, min(unavailable, replicas))
@@ -346,7 +346,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def replica_limits(self) -> RolloutLimits | None:
-        return self.limits if self.is_basic_canary else None
+        return self.rollout_limits if self.is_basic_canary else None
 
     def with_limits(self, max_surge: int, max_unavailable: int) -> Self:
         canary = replace(self.canary, max_surge=max_surge, max_unavailable=max_unavailable)
@@ -354,7 +354,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
         """Return how many pods stay Ready during an update: all, except in a basic canary."""
-        return self.replicas - (self.limits.max_unavailable if self.is_basic_canary else 0)
+        return self.replicas - (self.rollout_limits.max_unavailable if self.is_basic_canary else 0)
 
     @property
     def strategy(self) -> object:
@@ -366,14 +366,14 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
             return "blue-green"
         if self.canary.has_traffic_routing:
             return "canary with traffic routing"
-        return f"canary, surge {self.limits.max_surge}, unavailable {self.limits.max_unavailable}"
+        return f"canary, surge {self.rollout_limits.max_surge}, unavailable {self.rollout_limits.max_unavailable}"
 
     @property
     def is_rolling_out(self) -> bool:
         return self.status.current_pod_hash != self.status.stable_rs and not self.status.abort
 
     @property
-    def update_state(self) -> str:
+    def unfinished_update_text(self) -> str:
         """A phrase on an unfinished update, such as "has been aborted"; empty if there is none."""
         status = self.status
         if status.abort:
@@ -395,7 +395,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def surge_pods(self) -> int:
         """The most extra pods during an update: a full second set, except in a basic canary."""
-        return self.limits.max_surge if self.is_basic_canary else self.replicas
+        return self.rollout_limits.max_surge if self.is_basic_canary else self.replicas
 
     @property
     def needs_spare_capacity(self) -> bool:
@@ -418,7 +418,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         return ""
 
     @property
-    def not_simulated(self) -> str:
+    def not_simulated_reason(self) -> str:
         """The reason why kschedx cannot simulate this Rollout; empty if it can."""
         source = self.spec.workload_ref
         if source is not None and self.referenced is None:
@@ -470,7 +470,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
 
     def leaner_strategies(self) -> Iterator[StrategyChange]:
         """Yield changes of the strategy with which an update needs less room in the cluster."""
-        anti_affinity = self.settings.anti_affinity
+        anti_affinity = self.strategy_settings.anti_affinity
         if anti_affinity is not None and anti_affinity.required is not None:
             yield from self._anti_affinity_changes()
         if self.canary.has_traffic_routing:

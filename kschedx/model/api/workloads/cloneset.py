@@ -101,7 +101,7 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
         return self._with_spec(update_strategy=strategy)
 
     @property
-    def limits(self) -> RolloutLimits:
+    def rollout_limits(self) -> RolloutLimits:
         """The values of maxSurge and maxUnavailable, as numbers of pods.
 
         maxSurge is rounded up. maxUnavailable is rounded down, or up if there is no surge.
@@ -133,7 +133,7 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def replica_limits(self) -> RolloutLimits | None:
-        return self.limits if self.replaces_pods else None
+        return self.rollout_limits if self.replaces_pods else None
 
     def why_old_pods_stay(self, pod: Pod, running: int, available: int) -> str | None:
         """Return "" if `pod` is new and maxUnavailable lets no old pod stop for it; else None."""
@@ -148,7 +148,7 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
         """Return how many pods stay Ready during a rollout."""
-        return self.replicas - self.limits.max_unavailable
+        return self.replicas - self.rollout_limits.max_unavailable
 
     def one_pod_at_a_time(self) -> Self:
         """Return a copy that recreates one pod at a time, to imitate deleting pods by hand."""
@@ -163,11 +163,11 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
         policy = self.pod_update_policy or RECREATE
         if not self.replaces_pods:
             return policy
-        return f"{policy}, surge {self.limits.max_surge}, unavailable {self.limits.max_unavailable}"
+        return f"{policy}, surge {self.rollout_limits.max_surge}, unavailable {self.rollout_limits.max_unavailable}"
 
     @property
     def surge_pods(self) -> int:
-        return min(self.limits.max_surge, self.replicas - self.partition)
+        return min(self.rollout_limits.max_surge, self.replicas - self.partition)
 
     def is_template_current_for(self, pod: Pod) -> bool:
         # With the gate CloneSetShortHash, the label has only the end of the revision's name.
@@ -189,5 +189,5 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
             )
         elif has_surge and strategy.type == IN_PLACE_ONLY:
             yield InvalidField(f"{field}.maxSurge", "is not allowed with InPlaceOnly")
-        elif self.replicas and not has_surge and self.limits.max_unavailable < 1:
+        elif self.replicas and not has_surge and self.rollout_limits.max_unavailable < 1:
             yield InvalidField(f"{field}.maxUnavailable", "cannot be 0 if maxSurge is 0")

@@ -73,7 +73,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
     def replaces_pods(self) -> bool:
         return self.spec.update_strategy.type != ON_DELETE
 
-    def limits(self, nodes: int) -> RolloutLimits:
+    def rollout_limits(self, nodes: int) -> RolloutLimits:
         """Return maxSurge and maxUnavailable as pod counts, for a DaemonSet on `nodes` nodes.
 
         Percentages are rounded up.
@@ -89,7 +89,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
         return RolloutLimits(surge, unavailable)
 
     def max_unavailable_of(self, pods: int) -> int:
-        return self.limits(pods).max_unavailable
+        return self.rollout_limits(pods).max_unavailable
 
     @property
     def _has_surge(self) -> bool:

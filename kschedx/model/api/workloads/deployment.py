@@ -77,7 +77,7 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
         return self.spec.strategy.type == RECREATE
 
     @property
-    def limits(self) -> RolloutLimits:
+    def rollout_limits(self) -> RolloutLimits:
         """The limits of a rolling update: maxSurge is rounded up, and maxUnavailable down.
 
         If both are 0, one pod may be unavailable.
@@ -95,7 +95,7 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def replica_limits(self) -> RolloutLimits | None:
-        return None if self.recreates else self.limits
+        return None if self.recreates else self.rollout_limits
 
     @property
     def why_no_pod_may_be_unavailable(self) -> str:
@@ -108,7 +108,7 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
         """Return how many pods stay Ready during a rollout."""
-        return 0 if self.recreates else self.replicas - self.limits.max_unavailable
+        return 0 if self.recreates else self.replicas - self.rollout_limits.max_unavailable
 
     def with_limits(self, max_surge: int, max_unavailable: int) -> Self:
         rolling = RollingUpdateDeployment(max_unavailable, max_surge)
@@ -123,7 +123,7 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
     def strategy_summary(self) -> str:
         if self.recreates:
             return RECREATE
-        return f"surge {self.limits.max_surge}, unavailable {self.limits.max_unavailable}"
+        return f"surge {self.rollout_limits.max_surge}, unavailable {self.rollout_limits.max_unavailable}"
 
     @property
     def is_rolling_out(self) -> bool:
@@ -131,11 +131,11 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def surge_pods(self) -> int:
-        return self.limits.max_surge
+        return self.rollout_limits.max_surge
 
     @property
     def needs_spare_capacity(self) -> bool:
-        return not self.recreates and self.replicas > 0 and self.limits.max_unavailable == 0
+        return not self.recreates and self.replicas > 0 and self.rollout_limits.max_unavailable == 0
 
     @property
     def has_simple_rollout(self) -> bool:

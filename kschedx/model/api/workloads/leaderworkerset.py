@@ -227,7 +227,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         return self.for_leader is False
 
     @property
-    def limits(self) -> RolloutLimits:
+    def rollout_limits(self) -> RolloutLimits:
         """The limits of an update, in groups. maxSurge is rounded up, and maxUnavailable down."""
         rolling = self.spec.rollout_strategy.rolling_update_configuration
         groups = self.replicas
@@ -237,7 +237,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def stops_at_once_with_gate(self) -> int:
-        return min(self.limits.max_unavailable, self.replicas)
+        return min(self.rollout_limits.max_unavailable, self.replicas)
 
     @property
     def partition(self) -> int:
@@ -246,7 +246,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def replica_limits(self) -> RolloutLimits | None:
-        return self.limits
+        return self.rollout_limits
 
     def why_old_pods_stay(self, pod: Pod, running: int, available: int) -> str | None:
         """Return "" if maxUnavailable lets no old pod stop until the new `pod` runs; else None."""
@@ -263,7 +263,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
         """Return how many pods stay Ready during a rollout."""
-        return (self.replicas - self.limits.max_unavailable) * self.group_size
+        return (self.replicas - self.rollout_limits.max_unavailable) * self.group_size
 
     @property
     def strategy(self) -> object:
@@ -272,7 +272,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def strategy_summary(self) -> str:
         groups = f"{format_count(self.replicas, 'group')} of {self.group_size}"
-        limits = self.limits
+        limits = self.rollout_limits
         return f"{groups}, surge {limits.max_surge}, unavailable {limits.max_unavailable}"
 
     @property
@@ -287,12 +287,12 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def surge_pods(self) -> int:
-        return self.limits.max_surge * self.group_size
+        return self.rollout_limits.max_surge * self.group_size
 
     def validate(self) -> Iterator[InvalidField]:
         size = self.spec.leader_worker_template.size
         if size is not None and size < 1:
             yield InvalidField("spec.leaderWorkerTemplate.size", "must be at least 1")
-        if self.replicas and self.limits == RolloutLimits(0, 0):
+        if self.replicas and self.rollout_limits == RolloutLimits(0, 0):
             field = "spec.rolloutStrategy.rollingUpdateConfiguration.maxUnavailable"
             yield InvalidField(field, "cannot be 0 if maxSurge is 0")

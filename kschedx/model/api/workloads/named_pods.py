@@ -106,7 +106,7 @@ class NamedPods(Rollable, frozen=True, kw_only=True):
         return self.deletes_pods
 
     @property
-    def members(self) -> tuple[OwnerReference, ...]:
+    def direct_pod_owners(self) -> tuple[OwnerReference, ...]:
         """The pods' direct owners, such as StatefulSets, with those of selected pods first."""
         selected_first = sorted(self.pods, key=lambda pod: not pod.selected)
         return tuple(dict.fromkeys(pod.controller for pod in selected_first))

@@ -220,7 +220,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return {}
 
     @property
-    def members(self) -> tuple[OwnerReference, ...]:
+    def direct_pod_owners(self) -> tuple[OwnerReference, ...]:
         """The direct owners of an operator's pods, such as StatefulSets; empty for other kinds."""
         return ()
 
@@ -248,7 +248,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return self
 
     @property
-    def not_simulated(self) -> str:
+    def not_simulated_reason(self) -> str:
         """The reason why this object cannot be simulated, although its kind can; usually empty."""
         return ""
 
@@ -338,7 +338,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return self._read("spec", "paused", default=False)
 
     @property
-    def update_state(self) -> str:
+    def unfinished_update_text(self) -> str:
         """A phrase on an Argo Rollout's unfinished update, such as "has been aborted", or ""."""
         return ""
 

@@ -53,13 +53,13 @@ def named_object_exists(
         return True
     # A simulated change may have written or deleted the object. Kubernetes recreates the
     # ServiceAccount "default".
-    if contents := snapshot.contents_of(kind.kind_name, namespace, name):
+    if contents := snapshot.written_config(kind.kind_name, namespace, name):
         return contents.exists or name == "default"
     # Every namespace has the account "default". If the input has no stored one, then the accounts
     # of this namespace were not listed, and an absent account may still exist.
     default_account = snapshot.get(ServiceAccount, f"{namespace}/default")
     is_listed = kind is not ServiceAccount or bool(default_account and default_account.metadata.uid)
-    return False if is_listed and snapshot.read(kind) else None
+    return False if is_listed and snapshot.was_read(kind) else None
 
 
 def _saved_account(item: Object, snapshot: Snapshot) -> str | None:

@@ -74,16 +74,16 @@ class NotCreated(Record):
     message: str
     clause: Hidden[str] = ""
     """Another wording of `message` for an answer's first sentence; empty if none is needed."""
-    name: Hidden[str] = ""
+    object_name: Hidden[str] = ""
     """The object that is missing or at fault, such as a PriorityClass or a LimitRange."""
-    report: Hidden[ReportedMessage | None] = None
+    reported_message: Hidden[ReportedMessage | None] = None
     """The controller's condition or event that states this reason; None if kschedx derived it."""
 
     @classmethod
     def from_report(cls, code: str, report: ReportedMessage) -> Self:
         """Return a reason whose message quotes a controller's condition or event."""
         message = ": ".join(filter(None, (report.reason, report.text)))
-        return cls(code, message, report=report)
+        return cls(code, message, reported_message=report)
 
     @property
     def is_deliberate(self) -> bool:
@@ -94,15 +94,15 @@ class NotCreated(Record):
 class CreationRefusal(NotCreated, kw_only=True):
     """A reason why the API server rejects a new pod."""
 
-    about: Hidden[str] = ""
+    object_or_resource: Hidden[str] = ""
     """The object or resource at fault. It tells apart two rejections that have the same `code`."""
     is_certain: Hidden[bool] = True
     """False if the rejection is only likely, such as one reported for an earlier pod."""
-    additions: Hidden[tuple[Addition, ...]] = ()
+    admission_additions: Hidden[tuple[Addition, ...]] = ()
     """The changes by mutating admission, such as an injected sidecar, that are at fault too."""
     injected_container: Hidden[str] = ""
     """The name of the injected container that is at fault; empty if the template is at fault."""
-    reporter: Hidden[str] = ""
+    reporting_workload: Hidden[str] = ""
     """The workload whose controller made `report`; empty if it is the pod's own workload."""
 
     @property
@@ -121,14 +121,18 @@ class CreationRefusal(NotCreated, kw_only=True):
             for addition in additions_of(pod)
             if container and addition.container == container
         )
-        return replace(self, additions=additions[:1], injected_container=injected)
+        return replace(self, admission_additions=additions[:1], injected_container=injected)
 
     @property
-    def doubt(self) -> str:
+    def not_checked_reason(self) -> str:
         """A clause on why the workload counts as not checked, for a refusal that is not certain."""
-        if self.report is None:
+        if self.reported_message is None:
             return self.message
-        controller = f"the controller of {self.reporter}" if self.reporter else "its controller"
+        controller = (
+            f"the controller of {self.reporting_workload}"
+            if self.reporting_workload
+            else "its controller"
+        )
         return f"{controller} reports that {self.message}, which a replay cannot test"
 
 
@@ -156,9 +160,9 @@ class SecurityRefusal(CreationRefusal, kw_only=True):
 
     traits: Hidden[Traits]
     """The pod's settings that Pod Security looks at."""
-    rules: Hidden[tuple[SecurityRule, ...]]
+    violated_rules: Hidden[tuple[SecurityRule, ...]]
     """The rules of the level that the pod violates."""
-    reasons: Hidden[str]
+    violations_text: Hidden[str]
     """The violations as the API server lists them, such as "hostPort, seccompProfile"."""
     accepting_level: Hidden[str]
     """The strictest level that would accept the pod: "baseline" or "privileged"."""
@@ -172,7 +176,7 @@ def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterato
     """
     yield from namespace_deletion_refusals(admission.snapshot, pod.namespace)
     if invalid := pod.metadata.annotations.get(INVALID_POD_ANNOTATION):
-        yield CreationRefusal("pod-invalid", invalid, about="invalid")
+        yield CreationRefusal("pod-invalid", invalid, object_or_resource="invalid")
     yield from _missing_object_refusals(pod, source, admission.snapshot)
     yield from _priority_refusals(pod, admission)
     if lacks_quota_for_system_class(pod, admission.snapshot):
@@ -183,14 +187,16 @@ def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterato
     for refusal in invalid_resources(pod):
         # The refused limit may be a LimitRange's default, which the user's manifest does not show.
         range_name = _limit_range_with_default(refusal, template_of(source), limit_ranges)
-        blamed = replace(refusal, name=range_name).with_container_at_fault(pod, refusal.container)
+        blamed = replace(refusal, object_name=range_name).with_container_at_fault(
+            pod, refusal.container
+        )
         if range_name and blamed.injected_container:
             blamed = replace(blamed, clause=_describe_default_limit(blamed))
         yield blamed
     for limit_range in limit_ranges:
         for item in limit_range.spec.limits:
             yield from _limit_range_refusals(
-                pod, limit_range.name, item, Accounting.of(admission.server)
+                pod, limit_range.name, item, Accounting.of(admission.release)
             )
 
 
@@ -201,7 +207,9 @@ def dry_run_refusal(refusal: str, doubt: str) -> CreationRefusal:
     `doubt` then says why, and the result is not certain.
     """
     message = refusal or f"the API server may refuse its pods: {doubt}"
-    return CreationRefusal("pod-invalid", message, about="invalid", is_certain=bool(refusal))
+    return CreationRefusal(
+        "pod-invalid", message, object_or_resource="invalid", is_certain=bool(refusal)
+    )
 
 
 def namespace_deletion_refusals(snapshot: Snapshot, name: str) -> Iterator[CreationRefusal]:
@@ -209,7 +217,7 @@ def namespace_deletion_refusals(snapshot: Snapshot, name: str) -> Iterator[Creat
     namespace = snapshot.get(Namespace, name)
     if namespace is not None and namespace.metadata.deletion_timestamp:
         yield CreationRefusal(
-            "namespace-terminating", f"namespace {name} is being deleted", name=name
+            "namespace-terminating", f"namespace {name} is being deleted", object_name=name
         )
 
 
@@ -220,7 +228,7 @@ def _is_from_manifest(pod: Pod) -> bool:
 
 def _priority_refusals(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:
     """Yield a refusal if the pod's priority or preemptionPolicy contradicts its PriorityClass."""
-    if not _is_from_manifest(pod) or not admission.snapshot.read(PriorityClass):
+    if not _is_from_manifest(pod) or not admission.snapshot.was_read(PriorityClass):
         return
     spec = pod.spec
     name = spec.priority_class_name
@@ -235,7 +243,7 @@ def _priority_refusals(pod: Pod, admission: Admission) -> Iterator[CreationRefus
         if pod_value not in (None, "", class_value):  # an unset field gets the class's value
             holder = f"PriorityClass {name}" if name else "a pod without a PriorityClass"
             message = f"its {field} is {pod_value}, and {holder} has {class_value}"
-            yield CreationRefusal("pod-invalid", message, about=field)
+            yield CreationRefusal("pod-invalid", message, object_or_resource=field)
 
 
 def _system_class_refusal(pod: Pod) -> CreationRefusal:
@@ -247,7 +255,9 @@ def _system_class_refusal(pod: Pod) -> CreationRefusal:
         f"GKE probably refuses its pods, because namespace {pod.namespace} has no "
         f"ResourceQuota for {pod.spec.priority_class_name}"
     )
-    return CreationRefusal("pod-invalid", message, about="priorityClassName", is_certain=False)
+    return CreationRefusal(
+        "pod-invalid", message, object_or_resource="priorityClassName", is_certain=False
+    )
 
 
 def _runtime_class_refusals(
@@ -257,7 +267,7 @@ def _runtime_class_refusals(
     name = pod.spec.runtime_class_name
     if pod.spec.overhead and not name and _is_from_manifest(pod):
         yield CreationRefusal(
-            "pod-invalid", "only a RuntimeClass may set overhead", about="overhead"
+            "pod-invalid", "only a RuntimeClass may set overhead", object_or_resource="overhead"
         )
     runtime = snapshot.get(RuntimeClass, name) if name else None
     if not runtime or not runtime.scheduling:
@@ -266,7 +276,7 @@ def _runtime_class_refusals(
     for key, value in runtime.scheduling.node_selector.items():
         if template_spec.node_selector.get(key, value) != value:
             message = f"its nodeSelector contradicts {key}={value} of RuntimeClass {name}"
-            yield CreationRefusal("pod-invalid", message, about="nodeSelector")
+            yield CreationRefusal("pod-invalid", message, object_or_resource="nodeSelector")
 
 
 def _missing_object_refusals(
@@ -279,7 +289,9 @@ def _missing_object_refusals(
         kind = KINDS_BY_REFUSAL_CODE[code]
         if named_object_exists(kind, name, pod.namespace, snapshot) is False:  # None is unknown
             about = f"{kind.kind_name} {name}"
-            yield CreationRefusal(code, f"{about} does not exist", name=name, about=about)
+            yield CreationRefusal(
+                code, f"{about} does not exist", object_name=name, object_or_resource=about
+            )
 
 
 def _pod_security_refusals(
@@ -287,7 +299,7 @@ def _pod_security_refusals(
 ) -> Iterator[SecurityRefusal]:
     """Yield a refusal if the pod violates the Pod Security level of its namespace."""
     snapshot = admission.snapshot
-    level = SecurityLevel.of(source.namespace, snapshot, admission.server)
+    level = SecurityLevel.of(source.namespace, snapshot, admission.release)
     if level is None:
         return
     traits = traits_of(source, snapshot) or frozenset()
@@ -320,8 +332,8 @@ def security_refusal(
         f"Pod Security forbids new pods at the level {level.name}",
         level.name,
         traits=traits,
-        rules=tuple(rules),
-        reasons=reasons,
+        violated_rules=tuple(rules),
+        violations_text=reasons,
         accepting_level="privileged" if violates_baseline else "baseline",
     )
 
@@ -373,7 +385,7 @@ def _describe_default_limit(refusal: ResourceRefusal) -> str:
     limit = refusal.accepted_amounts["requests"]
     request = refusal.accepted_amounts["limits"]
     return (
-        f"LimitRange {refusal.name} gives the injected container {refusal.injected_container} a "
+        f"LimitRange {refusal.object_name} gives the injected container {refusal.injected_container} a "
         f"{refusal.resource} limit of {limit}, below its request of {request}"
     )
 
@@ -403,7 +415,7 @@ def invalid_resources(pod: Pod) -> Iterator[ResourceRefusal]:
                 yield ResourceRefusal(
                     "resources-invalid",
                     f"container {container.name} {problem}",
-                    about=f"{container.name} {name}",
+                    object_or_resource=f"{container.name} {name}",
                     container=container.name,
                     resource=name,
                     side="requests",
@@ -438,7 +450,7 @@ def _limit_range_refusals(
                 f"LimitRange {limit_range}: {subject} {problem}, {allowed}",
                 f"{subject} violates LimitRange {limit_range}",
                 limit_range,
-                about=f"LimitRange {limit_range} {subject} {bound} {resource}",
+                object_or_resource=f"LimitRange {limit_range} {subject} {bound} {resource}",
                 container=container_name,
                 resource=resource,
                 side="requests" if bound == "min" else "limits",

@@ -69,7 +69,7 @@ class QuotaRefusal(CreationRefusal, kw_only=True):
     resource: Hidden[str]
     """The resource as the quota names it, such as "requests.cpu"."""
     used: Hidden[int]
-    need: Hidden[int]
+    requested_amount: Hidden[int]
     """The amount that the new object needs; 0 if it omits a request or limit that is required."""
     hard: Hidden[int] = 0
     claim: Hidden[str] = ""
@@ -84,7 +84,7 @@ class QuotaRefusal(CreationRefusal, kw_only=True):
     @property
     def limit_for_one_more(self) -> str:
         """The lowest limit that admits the refused object, as it is written in spec.hard."""
-        return format_exact(counted_resource(self.resource), self.used + self.need)
+        return format_exact(counted_resource(self.resource), self.used + self.requested_amount)
 
     @property
     def refused_noun(self) -> str:
@@ -153,10 +153,10 @@ def _with_additions(refusal: QuotaRefusal, pod: PodView) -> QuotaRefusal:
     """Record in the refusal how much each injected or changed container adds to the pod's need."""
     for addition in additions_of(pod.pod):
         without_addition = PodView.of(without_additions(pod.pod, [addition]), pod.accounting)
-        if added := refusal.need - quota_use(without_addition, refusal.resource):
-            additions = (*refusal.additions, addition)
+        if added := refusal.requested_amount - quota_use(without_addition, refusal.resource):
+            additions = (*refusal.admission_additions, addition)
             amounts = (*refusal.added_amounts, added)
-            refusal = replace(refusal, additions=additions, added_amounts=amounts)
+            refusal = replace(refusal, admission_additions=additions, added_amounts=amounts)
     return refusal
 
 
@@ -169,7 +169,7 @@ def next_quota_refusals(
     as the API server does.
     """
     snapshot = admission.snapshot
-    accounting = Accounting.of(admission.server)
+    accounting = Accounting.of(admission.release)
     if item.numbers_pods_in_sequence:
         # A StatefulSet creates the claims of a pod before the pod.
         yield from claim_refusals(item, _first_missing_pod_name(item, pods), snapshot)
@@ -181,7 +181,9 @@ def next_quota_refusals(
     for refusal in quota_refusals(next_pod, quotas.values(), others, idle=overdue, by_status=True):
         # The status can be verified only with all pods. count/pods includes finished pods, which a
         # dump often leaves out. A `need` of 0 marks a missing request, which is not about usage.
-        can_verify = snapshot.complete and refusal.need and refusal.resource != POD_OBJECTS
+        can_verify = (
+            snapshot.complete and refusal.requested_amount and refusal.resource != POD_OBJECTS
+        )
         if can_verify:
             charged = (PodView.of(pod, accounting) for pod in unfinished if pod.key not in overdue)
             yield _verify_quota_status(refusal, quotas[refusal.quota], charged)
@@ -210,7 +212,7 @@ def usage_in_snapshot(refusal: QuotaRefusal, admission: Admission) -> int:
 
 def summed_usage(quota: ResourceQuota, resource: str, admission: Admission) -> int:
     """Add up what the unfinished pods in `admission.snapshot` use of one resource of a quota."""
-    accounting = Accounting.of(admission.server)
+    accounting = Accounting.of(admission.release)
     pods = pods_in_namespace(admission.snapshot, quota.namespace)
     unfinished = (pod for pod in pods if not pod.terminal)
     covered = [PodView.of(pod, accounting) for pod in unfinished if _covers(quota, pod)]
@@ -228,7 +230,7 @@ def _verify_quota_status(
     name = counted_resource(resource)
     used = _total_use([pod for pod in pods if _covers(quota, pod.pod)], resource)
     hard = unbounded_amount(name, quota.spec.hard[resource])
-    if used + refusal.need > hard:
+    if used + refusal.requested_amount > hard:
         return refusal
     stated, maximum, real = format_amounts(name, refusal.used, hard, used)
     real_use = f"the namespace has {real}" if resource == PODS else f"its pods use {real}"
@@ -255,12 +257,12 @@ def _refusal(
     return QuotaRefusal(
         "quota-exceeded",
         f"ResourceQuota {quota.name}{problem}",
-        name=quota.name,
-        about=f"{quota.name} {resource}",
+        object_name=quota.name,
+        object_or_resource=f"{quota.name} {resource}",
         quota=key_of(quota),
         resource=resource,
         used=used,
-        need=need,
+        requested_amount=need,
     )
 
 
@@ -276,7 +278,7 @@ def quota_exceeded(
         in_use, maximum, more = format_amounts(name, used, hard, need)
         if name == CPU:  # "4 of 4500m" would not show that these are cores and millicores
             common_unit = Unit.of(CPU, need, (used, hard))
-            in_use, maximum, more = map(common_unit.number, (used, hard, need))
+            in_use, maximum, more = map(common_unit.format_number, (used, hard, need))
         usage = f"{in_use} of {maximum} {resource} used"
         needs = f"{what} needs {more}"
         refusal = _refusal(quota, resource, f": {usage}, {needs}", used, need)
@@ -309,14 +311,14 @@ def new_claim_refusals(
         return
     namespace = claims[0].namespace
     quotas = sorted(snapshot.in_namespace(ResourceQuota, namespace).items())
-    if not (quotas and snapshot.read(PersistentVolumeClaim)):
+    if not (quotas and snapshot.was_read(PersistentVolumeClaim)):
         return
     existing = dict(snapshot.in_namespace(PersistentVolumeClaim, namespace))
     for claim in claims:
         if key_of(claim) in existing:
             continue
         # Admission gives the claim the default StorageClass, for which a quota may have a limit.
-        admitted = Admission(snapshot, Release()).claim(claim)
+        admitted = Admission(snapshot, Release()).admit_claim(claim)
         for _, quota in quotas:
             for resource in sorted(quota.spec.hard):
                 used = sum(claim_use(other, resource) for other in existing.values())
@@ -406,7 +408,7 @@ def _containers_omitting(resource: str, pod: PodView) -> list[str]:
     if name not in (CPU, MEMORY) or prefix not in ("", "requests", "limits"):
         return []  # only quotas on cpu and memory require this
     # The containers need no amounts of their own if the pod has `spec.resources`.
-    pod_level = pod.pod.spec.resources if pod.accounting.pod_level else None
+    pod_level = pod.pod.spec.resources if pod.accounting.uses_pod_level_resources else None
     if pod_level and any(map(supported_at_pod_level, (*pod_level.requests, *pod_level.limits))):
         return []
     field = prefix or "requests"  # in a quota, "cpu" means "requests.cpu"

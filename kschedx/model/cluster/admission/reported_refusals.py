@@ -41,7 +41,7 @@ class RefusalKind(NamedTuple):
 
     meaning: Meaning | None
     """The meaning of the phrase that identifies this kind in a message; None for the fallback."""
-    noun: str = ""
+    object_kind: str = ""
     """The kind of object that is at fault, such as "ResourceQuota"; empty if there is none."""
     cause: str = "{it} forbids {them}"
     """The template of the reason.
@@ -50,9 +50,9 @@ class RefusalKind(NamedTuple):
     """
     article: str = "a"
 
-    def name_object(self, name: str) -> str:
+    def describe_object(self, name: str) -> str:
         """Name the object at fault: "LimitRange small", or "a LimitRange" if `name` is empty."""
-        return f"{self.noun} {name}" if name else f"{self.article} {self.noun}"
+        return f"{self.object_kind} {name}" if name else f"{self.article} {self.object_kind}"
 
 
 NEEDS_SCOPED_QUOTA: Final = (
@@ -93,21 +93,21 @@ def refusal_in(report: ReportedMessage) -> CreationRefusal:
     code, name = _classify(report)
     kind = REFUSAL_KINDS[code]
     cause = NEEDS_SCOPED_QUOTA if lacks_scoped_quota(report) else kind.cause
-    message = cause.format(it=kind.name_object(name), them="new pods")
-    return CreationRefusal(code, message, name=name, report=report)
+    message = cause.format(it=kind.describe_object(name), them="new pods")
+    return CreationRefusal(code, message, object_name=name, reported_message=report)
 
 
 def _classify(report: ReportedMessage) -> tuple[str, str]:
     """Return the code of the reported refusal, and the name of the object at fault or ""."""
     for code, kind in REFUSAL_KINDS.items():
-        if kind.meaning and (phrase := report.phrase(kind.meaning)):
-            return code, phrase.names[0] if phrase.names else ""
+        if kind.meaning and (phrase := report.find_phrase(kind.meaning)):
+            return code, phrase.object_names[0] if phrase.object_names else ""
     return CREATION_REFUSED, ""
 
 
 def quota_demands_amounts(report: ReportedMessage) -> bool:
     """Return whether a quota has refused a pod because it lacks requests or limits."""
-    phrase = report.phrase(Meaning.QUOTA)
+    phrase = report.find_phrase(Meaning.QUOTA)
     return phrase is not None and phrase.template.startswith("failed quota")
 
 
@@ -117,7 +117,7 @@ def lacks_scoped_quota(report: ReportedMessage) -> bool:
     No quota is full then. The API server's `limitedResources` demand that one exists, as GKE's do
     for the system PriorityClasses.
     """
-    phrase = report.phrase(Meaning.QUOTA)
+    phrase = report.find_phrase(Meaning.QUOTA)
     return phrase is not None and phrase.template == NO_QUOTA_FOR_SCOPES
 
 
@@ -133,7 +133,7 @@ def refusal_still_applies(
         # A PriorityClass, RuntimeClass or ServiceAccount was missing. That lasts unless the object
         # is known to exist now.
         return not named_object_exists(
-            KINDS_BY_REFUSAL_CODE[refusal.code], refusal.name, namespace, snapshot
+            KINDS_BY_REFUSAL_CODE[refusal.code], refusal.object_name, namespace, snapshot
         )
     if refusal.code not in _PERMANENT_CHECKS:
         return True
@@ -150,7 +150,7 @@ def _absence_is_certain(kind: type[Object], namespace: str, snapshot: Snapshot) 
     user's `--complete`.
     """
     # A plain dump has no `taken_at`, unlike a snapshot that kschedx has taken from a cluster.
-    return snapshot.read(kind, namespace) and bool(snapshot.taken_at or snapshot.all(kind))
+    return snapshot.was_read(kind, namespace) and bool(snapshot.taken_at or snapshot.all(kind))
 
 
 def _webhook_still_fails(report: ReportedMessage, namespace: str, snapshot: Snapshot) -> bool:
@@ -159,14 +159,14 @@ def _webhook_still_fails(report: ReportedMessage, namespace: str, snapshot: Snap
     It would not if the webhook now ignores failures, or if the call found no endpoint and the
     webhook's Service now selects a Ready pod.
     """
-    webhooks = webhooks_named(refusal_in(report).name, snapshot)
+    webhooks = webhooks_named(refusal_in(report).object_name, snapshot)
     if webhooks and not any(webhook.fails_closed for _, webhook in webhooks):
         return False
-    if not report.phrase(Meaning.NO_ENDPOINTS):
+    if not report.find_phrase(Meaning.NO_ENDPOINTS):
         return True
     # The message has the URL that was called: https://SERVICE.NAMESPACE.svc.
-    url_phrase = report.phrase(Meaning.SERVICE)
-    host = url_phrase.names[0] if url_phrase and url_phrase.names else ""
+    url_phrase = report.find_phrase(Meaning.SERVICE)
+    host = url_phrase.object_names[0] if url_phrase and url_phrase.object_names else ""
     service, _, service_namespace = host.partition(".")
     return not has_endpoint(f"{service_namespace}/{service}", snapshot)
 
@@ -261,7 +261,7 @@ def _quota_still_refuses(
     report: ReportedMessage, namespace: str, snapshot: Snapshot
 ) -> bool | None:
     """Return whether the quota would still refuse the pod; None if that is not known."""
-    name = refusal_in(report).name
+    name = refusal_in(report).object_name
     quota = snapshot.get(ResourceQuota, f"{namespace}/{name}")
     if quota is None:
         # OpenShift's ClusterResourceQuota refuses with the same words.

@@ -52,9 +52,9 @@ def namespace_named(name: str, snapshot: Snapshot) -> Namespace | None:
     """
     stored = snapshot.get(Namespace, name)
     if stored is None:
-        are_namespaces_read = snapshot.read(Namespace) and snapshot.all(Namespace)
+        are_namespaces_read = snapshot.was_read(Namespace) and snapshot.all(Namespace)
         # A namespace that has pods does exist, so the snapshot only lacks its object.
-        if not are_namespaces_read or pods_in_namespace(snapshot.as_read or snapshot, name):
+        if not are_namespaces_read or pods_in_namespace(snapshot.before_changes or snapshot, name):
             return None
     labels = {_NAME_LABEL: name, **(stored.labels if stored else {})}
     return Namespace(metadata=ObjectMeta(name=name, labels=labels))

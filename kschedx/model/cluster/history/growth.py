@@ -61,7 +61,7 @@ class ScalingHistory(Record, dict=True):
     workload: Workload
     snapshot: Snapshot
 
-    def growth(self, since: str = "") -> ReplicaGrowth | None:
+    def last_growth(self, since: str = "") -> ReplicaGrowth | None:
         """Return the workload's last growth after the timestamp `since`; None if none is shown.
 
         Timestamps are compared as text, so the default "" is earlier than any time.
@@ -178,7 +178,9 @@ class ScalingHistory(Record, dict=True):
         workload = self.workload
         revisions = self._revisions
         scaler = scaler_of(ObjectIdentity.of(workload), snapshot)
-        autoscaled_at = value_at(scaler and snapshot.original(scaler), "status.lastScaleTime")
+        autoscaled_at = value_at(
+            scaler and snapshot.original_document(scaler), "status.lastScaleTime"
+        )
         replica_sets: list[Object] = [revision for revision in revisions[:2] if revision.owns_pods]
         write_times = [self._last_write_of_replicas(item) for item in replica_sets or [workload]]
         scaled_at = max(write_times[0], autoscaled_at if isinstance(autoscaled_at, str) else "")

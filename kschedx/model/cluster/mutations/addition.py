@@ -120,7 +120,9 @@ def changes_additions(before: Pod, after: Pod) -> bool:
         containers = [
             container for container in containers_of(pod.spec) if container.name in container_names
         ]
-        return containers, [rule for rule in placement_rules(pod) if rule.words in added_rules]
+        return containers, [
+            rule for rule in placement_rules(pod) if rule.description in added_rules
+        ]
 
     return bool(additions) and added_parts(before) != added_parts(after)
 

@@ -60,12 +60,12 @@ class WebhookEffect(Record):
                 mutation_shape(example.mutation) == mutation_shape(first.mutation)
                 for example in changed
             ):
-                lowers_request = any(map(_lowers_request, first.mutation.amounts))
+                lowers_request = any(map(_lowers_request, first.mutation.changed_amounts))
                 return cls(first, _describe_doubt(suspects, first) if lowers_request else "")
             # The mutations differ. Carry over just the injected containers, if those agree.
             names = _injected_names(first.mutation)
             if names and all(_injected_names(example.mutation) == names for example in changed):
-                return cls(replace(first, mutation=Mutation(first.mutation.injected)))
+                return cls(replace(first, mutation=Mutation(first.mutation.injected_containers)))
         return cls(doubt=_describe_doubt(suspects, first))
 
     @classmethod
@@ -111,29 +111,31 @@ def with_lowest_requests(example: Example, pod: Pod) -> Example:
     """
     requests = {container.name: container.resources.requests for container in pod.spec.containers}
     amounts = []
-    for change in example.mutation.amounts:
+    for change in example.mutation.changed_amounts:
         pod_request = requests.get(change.container, {}).get(change.resource)
-        best_case = change._replace(written=pod_request)
+        best_case = change._replace(in_template=pod_request)
         amounts.append(
             best_case if _lowers_request(change) and _lowers_request(best_case) else change
         )
-    return replace(example, mutation=replace(example.mutation, amounts=tuple(amounts)))
+    return replace(example, mutation=replace(example.mutation, changed_amounts=tuple(amounts)))
 
 
 def _lowers_request(change: ChangedAmount) -> bool:
-    written = change.written
-    actual = change.actual
-    return change.side == REQUESTS and to_nano(actual or 0) < to_nano(written or 0)
+    written = change.in_template
+    actual = change.in_pod
+    return change.requests_or_limits == REQUESTS and to_nano(actual or 0) < to_nano(written or 0)
 
 
 def mutation_shape(mutation: Mutation) -> object:
     """Return a key that is equal for mutations which differ only in their amounts."""
-    new_values = [change.actual for change in (*mutation.fields, *mutation.selectors)]
-    return _injected_names(mutation), new_values, mutation.added
+    new_values = [
+        change.in_pod for change in (*mutation.changed_fields, *mutation.node_selector_changes)
+    ]
+    return _injected_names(mutation), new_values, mutation.added_list_entries
 
 
 def _injected_names(mutation: Mutation) -> list[str]:
-    return [each.container.name for each in mutation.injected]
+    return [each.container.name for each in mutation.injected_containers]
 
 
 def _without_known_injectors(mutation: Mutation) -> Mutation:
@@ -141,12 +143,14 @@ def _without_known_injectors(mutation: Mutation) -> Mutation:
 
     The labels were made for the other namespace. The table `INJECTORS` decides on those containers.
     """
-    injected = tuple(each for each in mutation.injected if each.container.name not in INJECTOR_OF)
-    return replace(mutation, injected=injected, labels={})
+    injected = tuple(
+        each for each in mutation.injected_containers if each.container.name not in INJECTOR_OF
+    )
+    return replace(mutation, injected_containers=injected, added_labels={})
 
 
 def _is_known_injector(webhook: Webhook) -> bool:
-    return any(webhook.name.endswith(injector.domain) for injector in INJECTORS)
+    return any(webhook.name.endswith(injector.webhook_suffix) for injector in INJECTORS)
 
 
 def _is_named_like_injector(webhook: Webhook) -> bool:

@@ -100,7 +100,7 @@ class Example(Record):
             if (template := template_made_from(pod, snapshot)) is not None:
                 mutation = mutation_of(pod, template, admission)
                 labels = _added_labels(pod, template, complete_pods)
-                return cls(pod, workload, template, replace(mutation, labels=labels))
+                return cls(pod, workload, template, replace(mutation, added_labels=labels))
 
         stored = stored_workload(workload, snapshot)
         if stored is None or not complete_pods or not stored.template.spec.containers:
@@ -108,14 +108,16 @@ class Example(Record):
         # Only the workload's present template is left, and it may have changed since the pod was
         # created. So the only certain additions are the containers of well-known injectors.
         newest = complete_pods[0]
-        injected = mutation_of(newest, stored.template, admission).injected
+        injected = mutation_of(newest, stored.template, admission).injected_containers
         certain = tuple(each for each in injected if each.container.name in INJECTOR_OF)
         return cls(newest, workload, stored.template, Mutation(certain))
 
-    def injected_by(self, injector: Injector) -> tuple[InjectedContainer, ...]:
+    def containers_injected_by(self, injector: Injector) -> tuple[InjectedContainer, ...]:
         """Return the containers that this injector has added to the example's pod."""
         names = injector.container_names
-        return tuple(each for each in self.mutation.injected if each.container.name in names)
+        return tuple(
+            each for each in self.mutation.injected_containers if each.container.name in names
+        )
 
 
 def stored_workload(owner: Owner | None, snapshot: Snapshot) -> Workload | None:
@@ -208,15 +210,15 @@ def _has_template_of(workload: Workload, pod: Pod) -> bool:
 
 def mutation_of(pod: Pod, template: PodTemplate, admission: Admission) -> Mutation:
     """Return what webhooks have changed in a pod, compared with the template that made it."""
-    written = pod_defaults(Pod(metadata=pod.metadata, spec=template.spec), admission.server)
+    written = pod_defaults(Pod(metadata=pod.metadata, spec=template.spec), admission.release)
     actual = without_label_keys(pod.spec)
     mutation = Mutation.between(without_label_keys(written.spec), actual)
     if not mutation:
         return mutation
-    plain_pod, _ = admission.pod(written)  # the pod as it would be stored without any webhook
+    plain_pod, _ = admission.admit_pod(written)  # the pod as it would be stored without any webhook
     mutation = _without_defaults(mutation, plain_pod, admission)
     amounts = tuple(_amounts_set_by_webhooks(mutation, pod, plain_pod, admission))
-    mutation = replace(mutation, amounts=amounts)
+    mutation = replace(mutation, changed_amounts=amounts)
     return _without_controllers_rules(mutation, pod, admission.snapshot)
 
 
@@ -234,9 +236,9 @@ def _without_defaults(mutation: Mutation, plain_pod: Pod, admission: Admission) 
     def is_deleted_class(name: str, value: object) -> bool:
         """Return whether a field names a PriorityClass that no longer exists."""
         exists = value in SYSTEM_PRIORITIES or snapshot.get(PriorityClass, str(value)) is not None
-        return name == "priority_class_name" and snapshot.read(PriorityClass) and not exists
+        return name == "priority_class_name" and snapshot.was_read(PriorityClass) and not exists
 
-    added = dict(mutation.added)
+    added = dict(mutation.added_list_entries)
     added["tolerations"] = tuple(t for t in added.get("tolerations", ()) if not is_default(t))
     # The API server itself drops redundant tolerations when it merges lists of them.
     not_redundant = merge_tolerations(plain.tolerations, ()) if mutation.removed else ()
@@ -247,25 +249,25 @@ def _without_defaults(mutation: Mutation, plain_pod: Pod, admission: Admission) 
     )
     injected = tuple(
         sidecar._replace(container=_without_limit_range(sidecar.container, plain_pod, admission))
-        for sidecar in mutation.injected
+        for sidecar in mutation.injected_containers
     )
     fields = tuple(
         change
-        for change in mutation.fields
-        if getattr(plain, change.name) != change.actual
-        and not is_deleted_class(change.name, change.actual)
+        for change in mutation.changed_fields
+        if getattr(plain, change.name) != change.in_pod
+        and not is_deleted_class(change.name, change.in_pod)
     )
     selectors = tuple(
         change
-        for change in mutation.selectors
-        if plain.node_selector.get(change.name) != change.actual
+        for change in mutation.node_selector_changes
+        if plain.node_selector.get(change.name) != change.in_pod
     )
     return replace(
         mutation,
-        injected=injected,
-        fields=fields,
-        selectors=selectors,
-        added={name: entries for name, entries in added.items() if entries},
+        injected_containers=injected,
+        changed_fields=fields,
+        node_selector_changes=selectors,
+        added_list_entries={name: entries for name, entries in added.items() if entries},
         removed={"tolerations": removed} if removed else {},
     )
 
@@ -297,18 +299,20 @@ def _amounts_set_by_webhooks(
     """
     updates = VpaUpdates.of(pod)
     defaulted = {container.name: container.resources for container in containers_of(plain_pod.spec)}
-    for change in mutation.amounts:
-        default = getattr(defaulted[change.container], change.side).get(change.resource)
-        if is_same_amount(default, change.actual):
+    for change in mutation.changed_amounts:
+        default = getattr(defaulted[change.container], change.requests_or_limits).get(
+            change.resource
+        )
+        if is_same_amount(default, change.in_pod):
             continue
         if (
             updates.has_set_request(pod, change.container, change.resource)
-            and change.actual is not None
+            and change.in_pod is not None
         ):
-            yield change._replace(autoscaler=updates.autoscaler)
-        elif change.actual is None:
+            yield change._replace(vpa_name=updates.autoscaler)
+        elif change.in_pod is None:
             # Policies remove limits. Any other missing amount is a default that came later.
-            if change.side == LIMITS and pod.metadata.uid:
+            if change.requests_or_limits == LIMITS and pod.metadata.uid:
                 yield change
         elif pod.metadata.generation <= 1 and not _is_former_default(change, pod, admission):
             yield change  # with a higher generation, a resize may have set the amount
@@ -324,11 +328,11 @@ def _is_former_default(change: ChangedAmount, pod: Pod, admission: Admission) ->
     ]
     write_times = [metadata.annotations.get(WRITTEN_AT, "") for metadata in older_ranges]
     ranges_are_unchanged = write_times and all(write_times) and max(write_times) <= created
-    if change.written is not None or ranges_are_unchanged:
+    if change.in_template is not None or ranges_are_unchanged:
         return False  # a default only fills a gap, and the present defaults were ruled out before
-    defaults = getattr(admission.default_resources(pod.namespace), change.side)
+    defaults = getattr(admission.default_resources(pod.namespace), change.requests_or_limits)
     # LimitRanger notes in an annotation of the pod which "request" or "limit" it has set.
-    singular_side = change.side[:-1]
+    singular_side = change.requests_or_limits[:-1]
     is_noted = has_limit_range_default(pod, change.container, change.resource, singular_side)
     return is_noted or (bool(older_ranges) and change.resource in defaults)
 
@@ -344,18 +348,20 @@ def _without_controllers_rules(mutation: Mutation, pod: Pod, snapshot: Snapshot)
     if isinstance(owner, Templated) and owner.generated_terms:
         # The controllers of LeaderWorkerSets and Argo Rollouts add pod affinity of their own.
         topology_key = pod.metadata.annotations.get(EXCLUSIVE_TOPOLOGY)
-        selectors = tuple(change for change in mutation.selectors if change.name != topology_key)
-        mutation = replace(mutation.without_lists(POD_RULE_LISTS), selectors=selectors)
+        selectors = tuple(
+            change for change in mutation.node_selector_changes if change.name != topology_key
+        )
+        mutation = replace(mutation.without_lists(POD_RULE_LISTS), node_selector_changes=selectors)
     if _MANAGED_BY_KUEUE in pod.labels:
-        mutation = replace(mutation.without_lists(["tolerations"]), selectors=())
+        mutation = replace(mutation.without_lists(["tolerations"]), node_selector_changes=())
     if is_one_per_node(pod):
         # A DaemonSet replaces the node affinity, and adds tolerations for the nodes' conditions.
-        added = dict(mutation.without_lists(["tolerations"]).added)
-        tolerations = mutation.added.get("tolerations", ())
+        added = dict(mutation.without_lists(["tolerations"]).added_list_entries)
+        tolerations = mutation.added_list_entries.get("tolerations", ())
         if others := tuple(t for t in tolerations if not t.key.startswith(TAINT_PREFIX)):
             added["tolerations"] = others
-        fields = tuple(change for change in mutation.fields if change.name != NODE_TERMS)
-        mutation = replace(mutation, added=added, fields=fields)
+        fields = tuple(change for change in mutation.changed_fields if change.name != NODE_TERMS)
+        mutation = replace(mutation, added_list_entries=added, changed_fields=fields)
     return mutation
 
 

@@ -114,7 +114,7 @@ class Examples:
             return ""  # a server-side dry run has shown the real pod
         local_examples = self._local_examples(pod, workload)
         has_no_pods = not (local_examples or (workload and self.has_pods(workload)))
-        if has_no_pods and not self.snapshot.read(MutatingWebhookConfiguration):
+        if has_no_pods and not self.snapshot.was_read(MutatingWebhookConfiguration):
             return WebhookEffect.for_unread_webhooks(self._examples_elsewhere(pod, since="")).doubt
         return self._effect_of_unseen(pod, local_examples, now).doubt
 
@@ -216,7 +216,9 @@ class Examples:
         """
         before = example.template.metadata
         after = pod.metadata
-        if self.snapshot.lacks_switches:  # an older snapshot has not kept these annotations
+        if (
+            self.snapshot.lacks_injector_annotations
+        ):  # an older snapshot has not kept these annotations
             before = replace(before, annotations={})
             after = replace(after, annotations={})
         different = _switches(_marks(before)) ^ _switches(_marks(after))
@@ -280,7 +282,7 @@ class Examples:
             example = self.of_workload(workload) if workload is not None else None
             if (
                 example
-                and example.injected_by(injector)
+                and example.containers_injected_by(injector)
                 and not self._has_custom_settings(injector, example)
             ):
                 return example
@@ -313,8 +315,8 @@ class Examples:
         configurations = self.snapshot.all(MutatingWebhookConfiguration).values()
         names = (webhook.name for item in configurations for webhook in item.webhooks)
         return (
-            not self.snapshot.read(MutatingWebhookConfiguration)
-            or any(name.endswith(injector.domain) for name in names)
+            not self.snapshot.was_read(MutatingWebhookConfiguration)
+            or any(name.endswith(injector.webhook_suffix) for name in names)
             or injector.product in self._pods_by_injector
         )
 
@@ -324,7 +326,7 @@ _cached_examples: Final = cached_for_last(Examples)
 
 def examples_in(snapshot: Snapshot) -> Examples:
     """Return the examples of the cluster as it was read, whatever has been simulated since."""
-    return _cached_examples(snapshot.as_read or _NOTHING_READ)
+    return _cached_examples(snapshot.before_changes or _NOTHING_READ)
 
 
 def mutators_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
@@ -374,8 +376,8 @@ def _transferable_part(mutation: Mutation) -> Mutation:
 
     Added claims and the amounts from a VerticalPodAutoscaler belong to one workload only.
     """
-    amounts = tuple(change for change in mutation.amounts if not change.autoscaler)
-    return replace(mutation.without_lists(["claims"]), amounts=amounts)
+    amounts = tuple(change for change in mutation.changed_amounts if not change.vpa_name)
+    return replace(mutation.without_lists(["claims"]), changed_amounts=amounts)
 
 
 def _adapted_to(example: Example, pod: Pod) -> Example:
@@ -388,7 +390,7 @@ def _adapted_to(example: Example, pod: Pod) -> Example:
     new_names = {theirs.name: ours.name for theirs, ours in pairs}
     amounts = tuple(
         change._replace(container=new_names.get(change.container, ""))
-        for change in example.mutation.amounts
+        for change in example.mutation.changed_amounts
     )
 
     def suits_pod(rule: Any) -> bool:
@@ -398,9 +400,9 @@ def _adapted_to(example: Example, pod: Pod) -> Example:
 
     added = {
         name: tuple(filter(suits_pod, rules)) if name in POD_RULE_LISTS else rules
-        for name, rules in example.mutation.added.items()
+        for name, rules in example.mutation.added_list_entries.items()
     }
-    mutation = replace(example.mutation, amounts=amounts, added=added)
+    mutation = replace(example.mutation, changed_amounts=amounts, added_list_entries=added)
     return replace(example, mutation=mutation)
 
 
@@ -410,5 +412,5 @@ def _evidence_rank(example: Example) -> tuple[int, bool]:
     An overwritten value shows that a webhook does not only fill gaps. A template with init
     containers shows whether injected ones go before or after them.
     """
-    changes = (*example.mutation.fields, *example.mutation.selectors)
+    changes = (*example.mutation.changed_fields, *example.mutation.node_selector_changes)
     return sum(each.is_forced for each in changes), bool(example.template.spec.init_containers)

@@ -85,7 +85,7 @@ def _read_settings(
         annotations = namespace.annotations | annotations
     overrides = tuple(
         (side, resource, annotations[key])
-        for (side, resource), key in injector.overrides.items()
+        for (side, resource), key in injector.override_annotations.items()
         if key in annotations
     )
     left_out = tuple(
@@ -111,8 +111,10 @@ def changed_injections(
     for injector in INJECTORS:
         now = _read_settings(injector, pod, snapshot, pod.namespace)
         # Prefer an example that has this injector's containers.
-        example = max(pod_examples, key=lambda each: bool(each.injected_by(injector)), default=None)
-        seen_containers = example.injected_by(injector) if example else ()
+        example = max(
+            pod_examples, key=lambda each: bool(each.containers_injected_by(injector)), default=None
+        )
+        seen_containers = example.containers_injected_by(injector) if example else ()
         if not (now.is_on or seen_containers) or _is_in_template(injector, pod.spec):
             continue
         # The settings that the existing pods were made with. Without an example, a workload that
@@ -125,7 +127,7 @@ def changed_injections(
             # The injector is on, but no example has its containers. Assume that the examples are
             # older than the switch, unless it was on before and may have no effect here.
             # An older snapshot `lacks_switches`, so it may hide one that turns the injector off.
-            lacks_switches = examples.snapshot.lacks_switches
+            lacks_switches = examples.snapshot.lacks_injector_annotations
             may_be_ineffective = lacks_switches or not examples.may_be_installed(injector)
             if not (before.is_on and may_be_ineffective):
                 yield (
@@ -140,7 +142,7 @@ def changed_injections(
                 example if example_has_defaults else examples.example_with_defaults(injector)
             )
             changed = _predict_injection(injector, now, default_example, current=seen_containers)
-            if changed.mutation.injected != seen_containers:
+            if changed.mutation.injected_containers != seen_containers:
                 yield injector, changed
 
 
@@ -167,7 +169,11 @@ def _settings_of_example(
     `workload` is that of the new pod, and may differ from the example's.
     """
     settings = _read_settings(injector, example.template, snapshot, example.pod.namespace)
-    if snapshot.lacks_switches and example.workload != workload and example.injected_by(injector):
+    if (
+        snapshot.lacks_injector_annotations
+        and example.workload != workload
+        and example.containers_injected_by(injector)
+    ):
         # An older snapshot lacks the annotations, but the other workload has probably set one.
         return replace(settings, is_on=True)
     return settings
@@ -193,7 +199,7 @@ def _predict_injection(
     `current` has the containers that the workload's pods have now, which keep their positions.
     """
     if default_example:
-        defaults = default_example.injected_by(injector)
+        defaults = default_example.containers_injected_by(injector)
     else:
         defaults = tuple(_default_containers(injector))
     current_by_name = {sidecar.container.name: sidecar for sidecar in current}

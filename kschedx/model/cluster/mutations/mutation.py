@@ -26,7 +26,7 @@ from kschedx.model.api.selectors import NodeSelector, NodeSelectorTerm
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, LIMITS, REQUESTS
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
 
-NODE_TERMS: Final = "required_nodes"
+NODE_TERMS: Final = "required_node_affinity"
 """The attribute of `PodSpec` that has the terms of the required node affinity."""
 SINGLE_FIELDS: Final = (*(f.attribute for f in fields_with(Trait.WEBHOOKS_REPLACE)), NODE_TERMS)
 """The attributes of `PodSpec` that a webhook sets as a whole, such as `scheduler_name`."""
@@ -50,14 +50,14 @@ class ChangedAmount(NamedTuple):
     """A request or limit of one of the template's containers that admission has changed."""
 
     container: str
-    side: str
+    requests_or_limits: str
     """The field: "requests" or "limits"."""
     resource: str
-    written: Quantity | None
+    in_template: Quantity | None
     """The amount in the template; None if it has none."""
-    actual: Quantity | None
+    in_pod: Quantity | None
     """The amount in the pod; None if admission has removed it."""
-    autoscaler: str = ""
+    vpa_name: str = ""
     """The name of the VerticalPodAutoscaler that has set the amount; usually empty."""
 
     def is_known_for(self, container: Container) -> bool:
@@ -65,8 +65,8 @@ class ChangedAmount(NamedTuple):
 
         It will if it states the same amount, or if an autoscaler sets the amount in any case.
         """
-        stated = getattr(container.resources, self.side).get(self.resource)
-        return bool(self.autoscaler) or is_same_amount(stated, self.written)
+        stated = getattr(container.resources, self.requests_or_limits).get(self.resource)
+        return bool(self.vpa_name) or is_same_amount(stated, self.in_template)
 
     def applies_to(self, container: Container) -> bool:
         """Return whether a container of another template is expected to get `actual` too.
@@ -74,43 +74,43 @@ class ChangedAmount(NamedTuple):
         Beyond `is_known_for`, a webhook that has raised an amount is taken to enforce a minimum, so
         it will raise any other amount below `actual` too.
         """
-        stated = getattr(container.resources, self.side).get(self.resource)
+        stated = getattr(container.resources, self.requests_or_limits).get(self.resource)
         if self.is_known_for(container):
             return True
-        if self.written is None or self.actual is None:
+        if self.in_template is None or self.in_pod is None:
             return False
-        return max(to_nano(self.written), to_nano(stated or 0)) < to_nano(self.actual)
+        return max(to_nano(self.in_template), to_nano(stated or 0)) < to_nano(self.in_pod)
 
 
 class ChangedField(NamedTuple):
     """One of `SINGLE_FIELDS`, or a key of the nodeSelector, that admission has set or replaced."""
 
     name: str
-    written: Any
-    actual: Any
+    in_template: Any
+    in_pod: Any
 
     @property
     def is_forced(self) -> bool:
         """Whether admission has replaced a value of the author, and not only filled in a gap."""
         # `DEFAULT_NAME` is the default scheduler's, which the API server fills in. A webhook may
         # only have extended the node affinity, so a change of that never counts as forced.
-        return self.name != NODE_TERMS and self.written not in (None, "", DEFAULT_NAME)
+        return self.name != NODE_TERMS and self.in_template not in (None, "", DEFAULT_NAME)
 
 
 class Mutation(Record):
     """The differences between a pod and the template that it was made from."""
 
-    injected: tuple[InjectedContainer, ...] = ()
-    amounts: tuple[ChangedAmount, ...] = ()
-    fields: tuple[ChangedField, ...] = ()
+    injected_containers: tuple[InjectedContainer, ...] = ()
+    changed_amounts: tuple[ChangedAmount, ...] = ()
+    changed_fields: tuple[ChangedField, ...] = ()
     """The changes of `SINGLE_FIELDS`."""
-    selectors: tuple[ChangedField, ...] = ()
+    node_selector_changes: tuple[ChangedField, ...] = ()
     """The keys of the nodeSelector that were added or changed."""
-    added: Lists = field(default_factory=dict)
+    added_list_entries: Lists = field(default_factory=dict)
     """The entries that were added to lists, such as tolerations and affinity terms."""
     removed: Lists = field(default_factory=dict)
     """The entries that were removed from lists. Only tolerations are tracked."""
-    labels: StringMap = field(default_factory=dict)
+    added_labels: StringMap = field(default_factory=dict)
     """The labels that were added."""
 
     def __bool__(self) -> bool:
@@ -138,37 +138,46 @@ class Mutation(Record):
         written_lists = extensible_lists(written)
         actual_lists = extensible_lists(actual)
         return cls(
-            injected=injected,
-            amounts=tuple(_changed_amounts(written, actual)),
-            fields=tuple(each for each in fields if each.actual and each.actual != each.written),
-            selectors=tuple(each for each in selectors if each.actual != each.written),
-            added=_subtract(actual_lists, written_lists),
+            injected_containers=injected,
+            changed_amounts=tuple(_changed_amounts(written, actual)),
+            changed_fields=tuple(
+                each for each in fields if each.in_pod and each.in_pod != each.in_template
+            ),
+            node_selector_changes=tuple(
+                each for each in selectors if each.in_pod != each.in_template
+            ),
+            added_list_entries=_subtract(actual_lists, written_lists),
             removed=_subtract({"tolerations": written_lists["tolerations"]}, actual_lists),
         )
 
     def without_lists(self, names: Collection[str]) -> Self:
         """Return the mutation without what it adds to the named lists, such as "tolerations"."""
-        return replace(self, added={k: v for k, v in self.added.items() if k not in names})
+        return replace(
+            self,
+            added_list_entries={k: v for k, v in self.added_list_entries.items() if k not in names},
+        )
 
     def apply(self, pod: Pod) -> Pod:
         """Return the pod with these changes. A pod that has them already stays as it is.
 
         A value that the pod states is kept, unless admission was seen to overwrite such a value.
         """
-        if self.amounts:
+        if self.changed_amounts:
             pod = pod.with_containers(self._with_amounts)
-        for sidecar in self.injected:
+        for sidecar in self.injected_containers:
             if is_sidecar_stub(sidecar.container.name, pod.spec):
                 pod = pod.with_containers(partial(_fill_in_stub, sidecar.container))
 
         spec = pod.spec
         names = {container.name for container in containers_of(spec)}
-        missing = [sidecar for sidecar in self.injected if sidecar.container.name not in names]
+        missing = [
+            sidecar for sidecar in self.injected_containers if sidecar.container.name not in names
+        ]
         new_containers = [sidecar for sidecar in missing if not sidecar.is_init]
         new_init_containers = [sidecar for sidecar in missing if sidecar.is_init]
         selectors = {
-            change.name: change.actual
-            for change in self.selectors
+            change.name: change.in_pod
+            for change in self.node_selector_changes
             if change.is_forced or change.name not in spec.node_selector
         }
         spec = replace(
@@ -178,24 +187,26 @@ class Mutation(Record):
             node_selector=spec.node_selector | selectors,
         )
 
-        for change in self.fields:
-            if getattr(spec, change.name) == change.written or change.is_forced:
-                spec = _with_field(spec, change.name, change.actual)
-        if self.added or self.removed:
+        for change in self.changed_fields:
+            if getattr(spec, change.name) == change.in_template or change.is_forced:
+                spec = _with_field(spec, change.name, change.in_pod)
+        if self.added_list_entries or self.removed:
             lists = extensible_lists(spec)
             kept = _subtract(lists, self.removed)
-            spec = _with_lists(spec, kept, _subtract(self.added, lists))
-        metadata = replace(pod.metadata, labels=self.labels | pod.labels)
+            spec = _with_lists(spec, kept, _subtract(self.added_list_entries, lists))
+        metadata = replace(pod.metadata, labels=self.added_labels | pod.labels)
         return replace(pod, metadata=metadata, spec=spec)
 
     def _with_amounts(self, container: Container) -> Container:
         applicable = [
             change
-            for change in self.amounts
+            for change in self.changed_amounts
             if change.container == container.name and change.applies_to(container)
         ]
         for change in applicable:
-            container = with_amount(container, change.side, change.resource, change.actual)
+            container = with_amount(
+                container, change.requests_or_limits, change.resource, change.in_pod
+            )
         return container
 
 
@@ -319,7 +330,7 @@ def _common_node_requirements(spec: PodSpec) -> tuple[Any, ...]:
 
     Terms are alternatives, so a webhook that enforces a requirement must add it to all of them.
     """
-    terms = spec.required_nodes.node_selector_terms if spec.required_nodes else ()
+    terms = spec.required_node_affinity.node_selector_terms if spec.required_node_affinity else ()
     if not terms:
         return ()
     common = []
@@ -351,7 +362,7 @@ def _with_lists(spec: PodSpec, kept: Lists, new: Lists) -> PodSpec:
         terms = PodAffinity(entries(name), entries(f"preferred_{name}"))
         return terms if terms != PodAffinity() else None
 
-    required = spec.required_nodes
+    required = spec.required_node_affinity
     if new_requirements := new.get("nodes"):
         terms = (required and required.node_selector_terms) or (NodeSelectorTerm(),)
         required = NodeSelector(

@@ -90,7 +90,7 @@ def admit_copy(pod: Pod, admission: Admission, uid: str) -> Pod:
 
     This is for a pod that webhooks have seen already, or that is only imagined.
     """
-    stored, _ = admission.pod(pod_defaults(pod, admission.server))
+    stored, _ = admission.admit_pod(pod_defaults(pod, admission.release))
     return replace(stored, metadata=replace(stored.metadata, uid=uid))
 
 
@@ -110,7 +110,7 @@ def next_pod_of(item: Object, admission: Admission, template: PodTemplate | None
 def replacement_of(pod: Pod, snapshot: Snapshot) -> Pod:
     """Return the Pending pod that a controller would create in place of one that exists now."""
     copy = pod.as_replacement()
-    template = template_made_from(pod, snapshot.as_read or snapshot)
+    template = template_made_from(pod, snapshot.before_changes or snapshot)
     if template is None or additions_of(pod):
         return copy  # there is nothing to start from, or the pod is a prediction already
     # Start again from the template's containers, since admission may now add something else.
@@ -143,7 +143,7 @@ def assumption_on_webhooks(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
 def _pod_from_template(item: Object, template: PodTemplate) -> Pod:
     """Return the pod that the controller of `item` would send to the API server."""
     # An operator's pods belong to one of its members, such as a StatefulSet.
-    members = item.members if isinstance(item, Workload) else ()
+    members = item.direct_pod_owners if isinstance(item, Workload) else ()
     owner = members[0] if members else OwnerReference(item.kind_name, item.name, controller=True)
     metadata = replace(
         template.metadata, name="new", namespace=item.namespace, owner_references=(owner,)
@@ -155,11 +155,11 @@ def _run_admission(
     pod: Pod, workload: Owner | None, admission: Admission, examples: Examples
 ) -> tuple[Pod, list[Addition]]:
     """Return the pod after webhooks and built-in admission plugins, and what the webhooks add."""
-    pod = pod_defaults(pod, admission.server)
+    pod = pod_defaults(pod, admission.release)
     if (dry_run_mutation := mutation_from_dry_run(pod, admission)) is not None:
         changed = dry_run_mutation.apply(pod)
         sourced = SourcedMutation(dry_run_mutation, AdditionSource.DRY_RUN, "")
-        stored, _ = admission.pod(changed)
+        stored, _ = admission.admit_pod(changed)
         return stored, list(_record_additions(pod, changed, sourced))
 
     additions: list[Addition] = []
@@ -181,7 +181,7 @@ def _run_admission(
                 f"VerticalPodAutoscaler {sourced.name} recommends what the newest pod has"
             )
     additions += (Addition(AdditionSource.UNKNOWN, doubt) for doubt in doubts)
-    stored, _ = admission.pod(pod)
+    stored, _ = admission.admit_pod(pod)
     return stored, additions
 
 
@@ -209,9 +209,11 @@ def _expected_mutations(
     )
     for example in pod_examples:
         mutation = example.mutation
-        injected = tuple(each for each in mutation.injected if each.container.name not in outdated)
-        amounts = tuple(change for change in mutation.amounts if not change.autoscaler)
-        mutation = replace(mutation, injected=injected, amounts=amounts)
+        injected = tuple(
+            each for each in mutation.injected_containers if each.container.name not in outdated
+        )
+        amounts = tuple(change for change in mutation.changed_amounts if not change.vpa_name)
+        mutation = replace(mutation, injected_containers=injected, changed_amounts=amounts)
         if example.workload != workload:
             if example.pod.namespace == pod.namespace:
                 name = f"{example.workload.kind} {example.workload.name}"
@@ -220,10 +222,12 @@ def _expected_mutations(
             yield SourcedMutation(mutation, AdditionSource.NEIGHBOUR, name)
             continue
         yield SourcedMutation(mutation, AdditionSource.POD, example.pod.name)
-        recommended = tuple(change for change in example.mutation.amounts if change.autoscaler)
+        recommended = tuple(
+            change for change in example.mutation.changed_amounts if change.vpa_name
+        )
         if recommended and not knows_autoscalers:
-            mutation = Mutation(amounts=recommended)
-            yield SourcedMutation(mutation, AdditionSource.VPA, recommended[0].autoscaler)
+            mutation = Mutation(changed_amounts=recommended)
+            yield SourcedMutation(mutation, AdditionSource.VPA, recommended[0].vpa_name)
     yield from (injection for _, injection in injections if injection is not None)
 
 
@@ -237,7 +241,7 @@ def _namespace_node_selector(pod: Pod, snapshot: Snapshot) -> SourcedMutation | 
         return None
     pairs = (label.partition("=") for label in text.replace(" ", "").split(",") if label)
     selectors = tuple(ChangedField(key, None, value) for key, _, value in pairs)
-    mutation = Mutation(selectors=selectors)
+    mutation = Mutation(node_selector_changes=selectors)
     return SourcedMutation(mutation, AdditionSource.NAMESPACE, OPENSHIFT_SELECTOR)
 
 
@@ -248,10 +252,12 @@ def _record_additions(before: Pod, after: Pod, sourced: SourcedMutation) -> Iter
     for container in containers_of(after.spec):
         if written.get(container.name) != container.resources:
             yield Addition(source, name, container.name, written.get(container.name))
-    if mutation.fields or mutation.selectors or mutation.added:
+    if mutation.changed_fields or mutation.node_selector_changes or mutation.added_list_entries:
         old_rules = set(placement_rules(before))
         new_rules = (rule for rule in placement_rules(after) if rule not in old_rules)
-        phrases = dict.fromkeys(rule.words for rule in new_rules if not _tolerates_condition(rule))
+        phrases = dict.fromkeys(
+            rule.description for rule in new_rules if not _tolerates_condition(rule)
+        )
         yield from (Addition(source, name, rule=phrase) for phrase in phrases)
 
 
@@ -271,19 +277,19 @@ def _assumptions_on_differences(
         yield f"the change of {join_few_names(keys)} does not change what is injected"
     although = f"although admission has changed that of pod {example.pod.name}"
     containers = {container.name: container for container in containers_of(pod.spec)}
-    for change in example.mutation.amounts:
+    for change in example.mutation.changed_amounts:
         container = containers.get(change.container)
         if container is None or change.is_known_for(container):
             continue
-        what = f"{change.resource} {change.side.removesuffix('s')} of container {change.container}"
+        what = f"{change.resource} {change.requests_or_limits.removesuffix('s')} of container {change.container}"
         if change.applies_to(container):
-            yield f"admission raises the {what} to {change.actual}, as in pod {example.pod.name}"
+            yield f"admission raises the {what} to {change.in_pod}, as in pod {example.pod.name}"
         else:
             yield f"new pods keep the {what}, {although}"
         break  # only the first such amount is mentioned
-    for selector in example.mutation.selectors:
-        stated_value = pod.spec.node_selector.get(selector.name, selector.actual)
-        if not selector.is_forced and stated_value != selector.actual:
+    for selector in example.mutation.node_selector_changes:
+        stated_value = pod.spec.node_selector.get(selector.name, selector.in_pod)
+        if not selector.is_forced and stated_value != selector.in_pod:
             yield f"new pods keep their nodeSelector for {selector.name}, {although}"
 
 
@@ -302,10 +308,10 @@ def _with_refused_amounts(
     if creator is None or not (reported := _reported_amounts(creator, since, examples.snapshot)):
         return pod, []
     # Compare with the pod that was refused, which comes from the cluster before any simulation.
-    admission_as_read = Admission(examples.snapshot, admission.server)
+    admission_as_read = Admission(examples.snapshot, admission.release)
     requested_pod = _pod_from_template(creator, creator.template)
     refused_pod, _ = _run_admission(requested_pod, workload, admission_as_read, examples)
-    excess = excess_over_pod(refused_pod, reported, Accounting.of(admission.server))
+    excess = excess_over_pod(refused_pod, reported, Accounting.of(admission.release))
     if not (excess and pod.spec.containers):
         return pod, []
     first, *others = pod.spec.containers

@@ -89,7 +89,7 @@ def _lacks_webhook(snapshot: Snapshot) -> bool:
     configurations = snapshot.all(MutatingWebhookConfiguration).values()
     names = (webhook.name for item in configurations for webhook in item.webhooks)
     return (
-        snapshot.read(MutatingWebhookConfiguration)
+        snapshot.was_read(MutatingWebhookConfiguration)
         and not any(name.endswith(VPA_WEBHOOK) for name in names)
         and not examples_in(snapshot).has_autoscaled_pods
     )

@@ -95,13 +95,13 @@ class DaemonNodeFilter(Record):
         taints = node.node.spec.taints
         return self.required.matches(node) and not untolerated_taints(taints, self.tolerations)
 
-    def names_in(self, cluster: ClusterView) -> AbstractSet[str]:
+    def node_names_in(self, cluster: ClusterView) -> AbstractSet[str]:
         """Return the names of the cluster's nodes that should run the pod."""
-        return cluster.grouped(_is_included, self).get(True, frozenset())
+        return cluster.group_nodes(_is_included, self).get(True, frozenset())
 
 
 def _is_included(daemon_nodes: DaemonNodeFilter, node: NodeView) -> tuple[bool]:
-    """Return a node's groups for `ClusterView.grouped`: the single group True or False."""
+    """Return a node's groups for `ClusterView.group_nodes`: the single group True or False."""
     return (daemon_nodes.includes(node),)
 
 
@@ -130,7 +130,7 @@ def why_excluded(daemon_set: Workload, node: NodeView) -> tuple[str, str] | None
     if not RequiredNodeAffinity.of(Pod(spec=spec)).matches(node):
         remedy = f"Label {node.name}, or correct the node affinity of {name}"
         reason = f"has a node affinity that excludes {node.name}"
-        required = spec.required_nodes
+        required = spec.required_node_affinity
         if required and len(required.node_selector_terms) == 1:
             reason += f" ({show_node_term(required.node_selector_terms[0])})"
         return reason, remedy
@@ -209,7 +209,7 @@ def target_node_of(pod: Pod) -> str:
     """Return the node that a pod runs on or is pinned to, or "". Upstream: GetTargetNodeName."""
     if pod.spec.node_name:
         return pod.spec.node_name
-    required = pod.spec.required_nodes
+    required = pod.spec.required_node_affinity
     if required is None:
         return ""
     for term in required.node_selector_terms:

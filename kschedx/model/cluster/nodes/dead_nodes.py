@@ -58,7 +58,7 @@ class DeadNodes(Record):
     """The StatefulSets that cannot replace a pod in `terminating` until that pod is gone."""
 
     @classmethod
-    def among(cls, pods: Iterable[Pod], snapshot: Snapshot) -> Self | None:
+    def hosting(cls, pods: Iterable[Pod], snapshot: Snapshot) -> Self | None:
         """Describe the dead nodes that hold any of these pods; None if no pod is affected."""
         if all(node.readiness != "Unknown" for node in snapshot.all(Node).values()):
             return None

@@ -62,7 +62,7 @@ def is_per_node_label(key: str, node: Node, snapshot: Snapshot) -> bool:
         is_flag = value == "true"  # any node may have this value, even if only one has it now
         if is_flag or not _is_csi_topology_key(key, node, snapshot):
             return False
-    node_names_by_value = _grouping_by_label(key).of(snapshot.all(Node))
+    node_names_by_value = _grouping_by_label(key).keys_by_group(snapshot.all(Node))
     return node_names_by_value.get(value, set()) <= {node.name}  # no other node has the value
 
 

@@ -58,7 +58,9 @@ def closed_control_plane(pod: Pod, cluster: ClusterView) -> set[str]:
     The result is empty if the cluster has no workers, or if the pod selects the control plane: by
     its role, or by a label that only these nodes have. A zone or a platform does not count.
     """
-    cordoned = {name for name in cluster.cordoned if is_dedicated_control_plane(name, cluster)}
+    cordoned = {
+        name for name in cluster.cordoned_nodes if is_dedicated_control_plane(name, cluster)
+    }
     if not cordoned:
         return cordoned
     for key, values in _selected_labels(pod).items():
@@ -80,7 +82,7 @@ def _selected_labels(pod: Pod) -> dict[str, tuple[str, ...]]:
     labels: dict[str, tuple[str, ...]] = {
         key: (value,) for key, value in pod.spec.node_selector.items()
     }
-    required = pod.spec.required_nodes
+    required = pod.spec.required_node_affinity
     if required is None:
         return labels
     for term in required.node_selector_terms:

@@ -140,7 +140,7 @@ def autoscaler_status_config_map(snapshot: Snapshot) -> ConfigMap | None:
     if config_map is None or (status := read_status(config_map.data)) is None:
         return None
     # The calendar counts from the time of the snapshot, so an earlier time is negative.
-    calendar = Calendar.of(snapshot.as_read or snapshot)
+    calendar = Calendar.of(snapshot.before_changes or snapshot)
     age = -(calendar.seconds_from_start(status.time) or 0)
     return config_map if age <= _OUTDATED_SECONDS else None
 

@@ -55,23 +55,23 @@ class TargetPools(Record, dict=True):
         return pools_of(self.cluster)
 
     @cached_property
-    def access(self) -> NodeAccess:
+    def node_access(self) -> NodeAccess:
         spec = self.pod.spec
-        rules = tuple(spec.node_selector.items()), spec.required_nodes, spec.tolerations
+        rules = tuple(spec.node_selector.items()), spec.required_node_affinity, spec.tolerations
         return self.cluster.cached_for_nodes(_compute_access, rules)
 
     @cached_property
-    def open_nodes(self) -> frozenset[str]:
+    def allowed_nodes(self) -> frozenset[str]:
         """The nodes that the pod selects and tolerates, even if they are full, cordoned or down."""
-        return self.access.selected & self.access.tolerated
+        return self.node_access.selected & self.node_access.tolerated
 
     @cached_property
-    def selectors(self) -> Mapping[str, Sequence[str]]:
+    def required_labels(self) -> Mapping[str, Sequence[str]]:
         """The node labels that the pod requires, each with the values that it accepts.
 
         Labels that say nothing about a pool, such as the zone or the architecture, are left out.
         """
-        required = self.pod.spec.required_nodes
+        required = self.pod.spec.required_node_affinity
         terms = required.node_selector_terms if required is not None else ()
         wanted: dict[str, tuple[str, ...]] = {}
         for term in terms:
@@ -90,10 +90,10 @@ class TargetPools(Record, dict=True):
         These are the pools in which its workload runs, whose taints it names, which it selects, or
         which have its extended resources. Without any such sign, they are the pools open to it.
         """
-        access = self.access
+        access = self.node_access
         pools_with = self.all_pools.containing
         # A selector for only a zone or a platform matches nodes, but does not point to a pool.
-        selected = access.selected if self.selectors else frozenset()
+        selected = access.selected if self.required_labels else frozenset()
         # A selector that matches no node is probably a mistake, so it then excludes nothing.
         allowed = access.selected or frozenset(self.cluster.nodes)
         sibling_nodes = (node for node in self._sibling_nodes() if node in (selected or allowed))
@@ -103,7 +103,7 @@ class TargetPools(Record, dict=True):
         if not selected:
             pools += pools_with(self._device_nodes & allowed)
         if not pools:
-            pools = pools_with(self.open_nodes or access.selected or access.tolerated)
+            pools = pools_with(self.allowed_nodes or access.selected or access.tolerated)
         without_duplicates = {pool.name: pool for pool in pools}
         return tuple(without_duplicates.values())
 
@@ -127,7 +127,7 @@ class TargetPools(Record, dict=True):
         return self.cluster.cached_for_nodes(_nodes_with_resources, names) if names else frozenset()
 
     @cached_property
-    def closed_nodes(self) -> frozenset[str]:
+    def nodes_of_closed_pools(self) -> frozenset[str]:
         """The nodes of the pools that are no target and have no node that the pod may use.
 
         The set is empty in a small cluster.
@@ -136,7 +136,7 @@ class TargetPools(Record, dict=True):
             return frozenset()
         names = {pool.name for pool in self.pools}
         others = (pool for pool in self.all_pools.items if pool.name not in names)
-        closed = (pool for pool in others if self.open_nodes.isdisjoint(pool.nodes))
+        closed = (pool for pool in others if self.allowed_nodes.isdisjoint(pool.nodes))
         return frozenset[str]().union(*(pool.nodes for pool in closed))
 
     @cached_property
@@ -149,7 +149,9 @@ class TargetPools(Record, dict=True):
         if len(self.cluster.nodes) < MIN_NODES_FOR_POOLS:
             return False
         unlabelled = (pool for pool in self.all_pools.items if not pool.is_labelled)
-        reserved = self.closed_nodes - self.access.tolerated if self.pools else frozenset()
+        reserved = (
+            self.nodes_of_closed_pools - self.node_access.tolerated if self.pools else frozenset()
+        )
         ignored = sum(len(reserved.intersection(pool.nodes)) for pool in unlabelled)
         return len(self.cluster.nodes) - ignored >= MIN_NODES_FOR_POOLS
 

@@ -55,9 +55,9 @@ def with_additions(spec: JsonObject, place: ResourcePart, labels: Mapping[str, s
 
     What the custom resource states overrides them. `labels` are those of the pods.
     """
-    additions = place.additions
+    additions = place.operator_additions
     spec = _with_default_resources(spec, place)
-    for helper in additions.helpers:
+    for helper in additions.helper_containers:
         # `enabled_by` may be a flag, or any field that turns the helper on by being there.
         is_on = not helper.enabled_by or place.value(helper.enabled_by, default=False) is not False
         if is_on and helper.part in ("", place.field):  # an empty part means every set of pods
@@ -78,11 +78,11 @@ def with_additions(spec: JsonObject, place: ResourcePart, labels: Mapping[str, s
 
 def _with_default_resources(spec: JsonObject, place: ResourcePart) -> JsonObject:
     """Return a copy of the spec whose containers have the resources that the operator fills in."""
-    additions = place.additions
+    additions = place.operator_additions
     containers = []
     main_resources: JsonObject = {}
     for container in spec[CONTAINERS]:
-        is_main = container.get("name") == place.rules.container
+        is_main = container.get("name") == place.pod_rules.main_container_name
         if is_main:
             main_resources = container.get(RESOURCES, {})
         gets_defaults = additions.requests and (is_main or additions.for_sidecars)
@@ -114,7 +114,10 @@ def _with_helper(
     A stated container with the helper's name is a patch of the helper.
     """
     default_resources = {side: dict(helper.requests) for side in ("requests", "limits")}
-    container = {"name": helper.name, RESOURCES: place.value(helper.replaced_by, default_resources)}
+    container = {
+        "name": helper.name,
+        RESOURCES: place.value(helper.resources_path, default_resources),
+    }
     containers = [other for other in stated if other.get("name") != helper.name]
     position = len(containers)
     for index, entry in enumerate(stated):
@@ -128,9 +131,9 @@ def _with_helper(
 
 def unknown_additions(place: ResourcePart, spec: JsonObject) -> Iterator[str]:
     """Yield the resource's fields that make the operator add something which is not modelled."""
-    yield from (path for path in place.additions.unknown if place.value(path) is not None)
+    yield from (path for path in place.operator_additions.unknown if place.value(path) is not None)
     # Additions are modelled only for the kinds that were compared with the real operator.
-    if spec.get(HOST_NETWORK) and place.is_compared:
+    if spec.get(HOST_NETWORK) and place.is_model_verified:
         yield HOST_NETWORK  # the container ports that the operator adds become host ports
 
 
@@ -139,9 +142,9 @@ def overriding_fields(place: ResourcePart) -> Iterator[str]:
 
     Each is a phrase for the user, such as "annotation cnpg.io/podPatch".
     """
-    additions = place.additions
+    additions = place.operator_additions
     annotations = place.resource.metadata.annotations
-    for path in (*place.rules.not_modelled, *additions.overriding):
+    for path in (*place.pod_rules.unmodelled_paths, *additions.overriding):
         if place.value(path) is not None:
             shown = path if path in additions.overriding else path.rpartition(".")[2]
             yield f"field {shown}"

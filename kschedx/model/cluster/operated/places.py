@@ -80,19 +80,19 @@ class ResourcePart(Record):
     """The path of each setting relative to this part; None if the kind's usual paths apply."""
 
     @property
-    def rules(self) -> PodRules:
+    def pod_rules(self) -> PodRules:
         """How the operator names, labels and counts the pods of this part."""
         rules = POD_RULES[self.resource.group, self.resource.kind]
         return rules.rules_by_part.get(self.field, rules)
 
     @property
-    def is_compared(self) -> bool:
+    def is_model_verified(self) -> bool:
         """Whether kschedx's model of this kind was compared with the real operator."""
         return (self.resource.group, self.resource.kind) in COMPARED_OPERATORS
 
     @property
-    def additions(self) -> OperatorAdditions:
-        """The containers and defaults that the operator adds; empty unless `is_compared`."""
+    def operator_additions(self) -> OperatorAdditions:
+        """The containers and defaults that the operator adds; empty unless `is_model_verified`."""
         return COMPARED_OPERATORS.get(
             (self.resource.group, self.resource.kind), OperatorAdditions()
         )
@@ -101,7 +101,7 @@ class ResourcePart(Record):
     def name(self) -> str:
         """The name of this set of pods, such as "hot" for a node set, or "driver" for Spark."""
         if self.index is None:
-            return self.rules.part_names.get(self.field, self.field)
+            return self.pod_rules.part_names.get(self.field, self.field)
         return str(self.resource.value(f"{self.field}.{self.index}.{self.key}", self.index))
 
     def _resolve(self, path: str) -> str:
@@ -142,7 +142,7 @@ class ResourcePart(Record):
                 return path
         return ""
 
-    def fields(self, path: str, rest: FieldPath = ()) -> Iterator[ResourceField]:
+    def fields_at(self, path: str, rest: FieldPath = ()) -> Iterator[ResourceField]:
         """Yield the one field at `path`, or at `rest` below it. Yield nothing for an empty `path`.
 
         `path` may contain the kind's placeholder. The field need not exist in the resource.
@@ -162,12 +162,12 @@ class ResourcePart(Record):
 
 def places_of(resource: CustomResource) -> Iterator[ResourcePart]:
     """Yield one part for each set of pods that a resource describes."""
-    rules = ResourcePart(resource).rules
-    for part in resource.owner_kind.parts or ("",):
+    rules = ResourcePart(resource).pod_rules
+    for part in resource.owner_kind.part_paths or ("",):
         if not part:  # the kind has only one set of pods, which the spec itself describes
             yield ResourcePart(resource)
         elif part != rules.shared_part:  # a shared part has settings, but no pods
-            is_absent = part in rules.optional and resource.value(part) is None
+            is_absent = part in rules.optional_parts and resource.value(part) is None
             if not is_absent:
                 yield from places_in(resource, part)
 

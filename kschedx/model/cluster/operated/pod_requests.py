@@ -52,7 +52,7 @@ def stated_resources(place: ResourcePart, defaults: Sequence[ResourcePart]) -> R
     """
     if place.resource.kind == "VirtualMachine":
         return _virtual_machine_resources(place)
-    if place.rules.container == "osd" and place.value(DEVICE_CLASS_RESOURCES):
+    if place.pod_rules.main_container_name == "osd" and place.value(DEVICE_CLASS_RESOURCES):
         # Rook's resources by device class override all others, and only the disk shows its class.
         return {}
     stated = list(filter(None, (part.setting(RESOURCES) for part in (place, *defaults))))
@@ -66,33 +66,33 @@ def stated_resources(place: ResourcePart, defaults: Sequence[ResourcePart]) -> R
 
 def invalid_fields(place: ResourcePart) -> Iterator[ResourceField]:
     """Yield the fields whose value has the right type but is invalid, such as a negative count."""
-    rules = place.rules
+    rules = place.pod_rules
     count_paths = (
         place.path_of(REPLICAS),
-        *rules.at_least,
-        rules.at_most,
-        rules.multiplied_by,
-        rules.multiplier_at_most,
-        rules.device and f"{rules.device}.quantity",
+        *rules.min_replicas_sources,
+        rules.max_replicas_path,
+        rules.multiplier_path,
+        rules.max_multiplier_path,
+        rules.device_path and f"{rules.device_path}.quantity",
     )
-    # What each field holds: a count, or an amount of a resource. `at_least` may also have numbers.
+    # What each field holds: a count, or an amount of a resource. `min_replicas_sources` may also have numbers.
     contents = {path: "count" for path in count_paths if isinstance(path, str)}
-    contents = {**contents, **rules.amounts, rules.memory_overhead: MEMORY}
+    contents = {**contents, **rules.request_paths, rules.memory_overhead_path: MEMORY}
     for path, content in contents.items():
         text = str(place.value(path, ""))
         if content == "count":
             valid = bool(re.fullmatch(r"[0-9]{1,10}", text))
-        elif content == MEMORY and rules.memory_overhead:  # only Spark has that field
+        elif content == MEMORY and rules.memory_overhead_path:  # only Spark has that field
             valid = bool(_JVM_SIZE.fullmatch(text.lower()))
         else:
             valid = is_quantity(text) and to_nano(text) >= 0
         if text and not valid:
-            yield from place.fields(path)
-    for path, allowed in rules.choices.items():
+            yield from place.fields_at(path)
+    for path, allowed in rules.allowed_values.items():
         if place.value(path, allowed[0]) not in allowed:  # an absent field passes
-            yield from place.fields(path)
+            yield from place.fields_at(path)
     if rules.needs_a_replica and place.setting(REPLICAS) == 0:
-        yield from place.fields(place.path_of(REPLICAS))
+        yield from place.fields_at(place.path_of(REPLICAS))
 
 
 def raised_limits(requests: Mapping[str, Any], limits: Mapping[str, Any]) -> dict[str, Any]:
@@ -112,7 +112,7 @@ def refused_request(place: ResourcePart) -> InvalidField | None:
     resources = place.setting(RESOURCES, {})
     requests = resources.get("requests", {})
     limits = resources.get("limits", {})
-    if place.rules.checks_limits and (above_limit := raised_limits(requests, limits)):
+    if place.pod_rules.checks_limits and (above_limit := raised_limits(requests, limits)):
         name = next(iter(above_limit))
         advice = RefusalAdvice("Raise the limit too, or lower the request")
         return InvalidField(f"{path}.{name}", f"is above its limit of {limits[name]}", advice)
@@ -128,7 +128,7 @@ def memory_refusal(place: ResourcePart, cuts: Mapping[str, int] | None = None) -
     CloudNativePG refuses a request below PostgreSQL's `shared_buffers`, unless huge pages cover
     that size. `cuts` has lowered requests, by resource, to test in place of the stated ones.
     """
-    path = place.rules.memory_floor  # the field with the least size; empty for most kinds
+    path = place.pod_rules.memory_floor_path  # the field with the least size; empty for most kinds
     stated = place.setting(RESOURCES, {})
     size = _POSTGRES_SIZE.fullmatch(str(place.value(path, "")))
     if size is None:
@@ -190,11 +190,11 @@ def _resources_from_fields(place: ResourcePart) -> Resources:
     Memory is written in Java's units, and the overhead from another field is added to it.
     """
     requests = {}
-    for path, resource in place.rules.amounts.items():
+    for path, resource in place.pod_rules.request_paths.items():
         text = str(place.value(path, ""))
         if resource == MEMORY:
             size = _parse_jvm_size(text)
-            overhead = _parse_jvm_size(place.value(place.rules.memory_overhead, ""))
+            overhead = _parse_jvm_size(place.value(place.pod_rules.memory_overhead_path, ""))
             text = f"{size + overhead}Ki" if size else ""
         if text and is_quantity(text):
             requests[resource] = text
@@ -213,7 +213,7 @@ def device_limits(place: ResourcePart) -> dict[str, str]:
 
     The result maps the extended resource to its amount, and is empty if no device is stated.
     """
-    device = place.value(place.rules.device, {})
+    device = place.value(place.pod_rules.device_path, {})
     name = device.get("name")
     quantity = device.get("quantity")
     return {name: str(quantity)} if name and isinstance(quantity, int) and quantity > 0 else {}

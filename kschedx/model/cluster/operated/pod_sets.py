@@ -9,7 +9,7 @@ A `place` is the part of the resource that describes one set, and `place.rules` 
 operator reads it. A "setting" is one aspect of the pods, such as "tolerations" or "replicas". Pod
 specs are plain dicts here, as in JSON.
 
-Most attributes of the rules, such as `at_most`, are paths of fields in the resource. A path is
+Most attributes of the rules, such as `max_replicas_path`, are paths of fields in the resource. A path is
 empty if the kind has no such field, and `place.value` then returns its default.
 """
 
@@ -54,12 +54,12 @@ _CONTAINER_LISTS: Final = ("containers", "initContainers")
 class PodSet(Record):
     """The equal pods that one part of a custom resource asks for."""
 
-    place: ResourcePart
-    inherited: tuple[ResourcePart, ...]
+    resource_part: ResourcePart
+    inherited_parts: tuple[ResourcePart, ...]
     """The other places whose placement rules apply too, such as the Kafka of a KafkaNodePool."""
     top: ResourcePart
     """The place with the image, the version and the default resources; usually `place` itself."""
-    prefix: str
+    name_prefix: str
     """The pods' names without their number."""
     replicas: int
     labels: Mapping[str, str]
@@ -73,35 +73,41 @@ class PodSet(Record):
     @property
     def shards(self) -> int:
         """The factor by which a field such as Prometheus's `shards` multiplies the pods; else 1."""
-        return max(int(self.place.value(self.place.rules.multiplied_by, 1)), 1)
+        return max(
+            int(self.resource_part.value(self.resource_part.pod_rules.multiplier_path, 1)), 1
+        )
 
     @property
     def role(self) -> str:
         """The word that tells these pods from the resource's others, such as "mon"."""
         # `tied_to` is set if disks or selected nodes, and not the scheduler, decide where they run.
-        return self.place.rules.container if self.place.rules.tied_to else self.place.name
+        return (
+            self.resource_part.pod_rules.main_container_name
+            if self.resource_part.pod_rules.tied_to
+            else self.resource_part.name
+        )
 
     @property
     def suspension(self) -> str:
         """The field that stops the pods for now, such as "spec.suspend: true"; or else empty."""
-        for path, value in self.place.rules.suspended:
-            if self.place.value(path) == value:
+        for path, value in self.resource_part.pod_rules.suspended_when:
+            if self.resource_part.value(path) == value:
                 shown = value if isinstance(value, str) else str(value).lower()
-                return f"{next(self.place.fields(path))}: {shown}"
-        return self.place.resource.stop_mark
+                return f"{next(self.resource_part.fields_at(path))}: {shown}"
+        return self.resource_part.resource.stop_mark
 
     @property
     def with_operator_additions(self) -> Self:
         """This set with the containers and defaults that its operator is known to add."""
-        if not self.place.is_compared:
+        if not self.resource_part.is_model_verified:
             return self
-        return replace(self, spec=with_additions(self.spec, self.place, self.labels))
+        return replace(self, spec=with_additions(self.spec, self.resource_part, self.labels))
 
     @property
     def all_labels(self) -> dict[str, str]:
         """The pods' labels, including those that mark roles such as Elasticsearch's "master"."""
-        place = self.place
-        roles = self.place.rules.roles
+        place = self.resource_part
+        roles = self.resource_part.pod_rules.roles
         labels = roles.labels(place.value(place.path_of_scalar(Scalar.ROLES))) if roles else {}
         return {**self.labels, **labels}
 
@@ -120,7 +126,9 @@ class PodSet(Record):
         """
         template = self.template
         labels = template.metadata.labels
-        stated_labels = (place.setting(LABELS, {}) for place in places_of(self.place.resource))
+        stated_labels = (
+            place.setting(LABELS, {}) for place in places_of(self.resource_part.resource)
+        )
         known_keys = set(labels).union(*stated_labels)
         for selector in _hard_selectors(template.spec):
             if not selector:
@@ -133,53 +141,61 @@ class PodSet(Record):
 
     def contains_pod(self, name: str, labels: Mapping[str, str]) -> bool:
         """Return whether the resource's pod with this name and these labels belongs to this set."""
-        rules = self.place.rules
-        if rules.other_label in labels:  # only the pods of another set have this label
+        rules = self.resource_part.pod_rules
+        if rules.other_part_label in labels:  # only the pods of another set have this label
             return False
         if rules.part_label in labels:  # its value tells the sets apart
             return labels[rules.part_label] == self.labels[rules.part_label]
-        has_several_sets = rules.part_label or "{part}" in rules.prefix
-        return not has_several_sets or name.rpartition("-")[0] == self.prefix
+        has_several_sets = rules.part_label or "{part}" in rules.name_prefix
+        return not has_several_sets or name.rpartition("-")[0] == self.name_prefix
 
-    def fields(self, setting: str, rest: FieldPath = ()) -> Iterator[ResourceField]:
+    def fields_for(self, setting: str, rest: FieldPath = ()) -> Iterator[ResourceField]:
         """Yield the resource's fields that may hold a setting, the deciding one first.
 
         `rest` is a path below the setting, such as ("requests", "cpu") below "resources".
         """
-        generated = self.place.rules.anti_affinity
-        inherited = self.inherited
+        generated = self.resource_part.pod_rules.anti_affinity
+        inherited = self.inherited_parts
         if setting == RESOURCES:  # a shared part, such as Rook's "all", shares only its placement
-            shared = ResourcePart(self.place.resource, self.place.rules.shared_part)
+            shared = ResourcePart(
+                self.resource_part.resource, self.resource_part.pod_rules.shared_part
+            )
             inherited = (self.top, *(place for place in inherited if place != shared))
-        sources = (self.place, *inherited)
+        sources = (self.resource_part, *inherited)
         if setting == ANTI_AFFINITY and generated is not None:
             # Stated terms come first, then the field that makes the operator generate a term.
             for place in (source for source in sources if source.setting(setting)):
-                yield from place.fields(place.path_of(setting), rest)
-            yield from self.place.fields(generated.type)
+                yield from place.fields_at(place.path_of(setting), rest)
+            yield from self.resource_part.fields_at(generated.type_path)
         for place in sources:
             if setting == REPLICAS:
                 yield from self._deciding_minimums(place)
-            yield from place.fields(place.path_of(setting), rest)
+            yield from place.fields_at(place.path_of(setting), rest)
             # A place with `paths` of its own lacks the kind's usual fields for single amounts.
             if setting == RESOURCES and place.paths is None:
                 yield from _amount_fields(place, rest)
         if setting in (NODE_AFFINITY, SPREAD):
-            yield from (field for field, _ in zone_requirement(self.top, self.place.rules))
+            yield from (
+                field for field, _ in zone_requirement(self.top, self.resource_part.pod_rules)
+            )
 
     def _deciding_minimums(self, place: ResourcePart) -> Iterator[ResourceField]:
         """Yield the fields such as `minReplicas` whose value gives exactly this set's replicas."""
-        for path in place.rules.at_least:
+        for path in place.pod_rules.min_replicas_sources:
             if isinstance(path, str) and _read_number(place, path) * self.shards == self.replicas:
-                yield from place.fields(path)
+                yield from place.fields_at(path)
 
     def is_sidecar(self, name: str) -> bool:
         """Return whether the container with this name is known not to be the main container."""
-        place = self.place
-        additions = place.additions
+        place = self.resource_part
+        additions = place.operator_additions
         stated = (container.get("name") for container in place.setting(CONTAINERS, ()))
-        known = (*stated, *additions.sidecars, *(helper.name for helper in additions.helpers))
-        return name in known and name != place.rules.container
+        known = (
+            *stated,
+            *additions.sidecars,
+            *(helper.name for helper in additions.helper_containers),
+        )
+        return name in known and name != place.pod_rules.main_container_name
 
     def fields_for_pod_path(self, path: FieldPath) -> Iterator[ResourceField]:
         """Yield the resource's fields that may set a field of the pod spec, the likeliest first.
@@ -188,17 +204,17 @@ class PodSet(Record):
         """
         # The fields that have the same form as in a pod spec. They come first if they override the
         # resource's other fields, and otherwise last.
-        embedded = list(self.fields(POD_SPEC, path))
+        embedded = list(self.fields_for(POD_SPEC, path))
         if path[0] in STANDALONE_POD_FIELDS:
-            embedded = [*self.fields(str(path[0]), path[1:]), *embedded]
-        if self.place.rules.pod_spec_overrides:
+            embedded = [*self.fields_for(str(path[0]), path[1:]), *embedded]
+        if self.resource_part.pod_rules.pod_spec_overrides:
             yield from (field for field in embedded if field.is_stated)
         if path[0] in _CONTAINER_LISTS and RESOURCES in path:
             yield from self._fields_of_container_resources(path)
         for setting in PLACEMENT:
             steps = tuple(setting.split("."))
             if path[: len(steps)] == steps:
-                yield from self.fields(setting, path[len(steps) :])
+                yield from self.fields_for(setting, path[len(steps) :])
         yield from embedded
 
     def _fields_of_container_resources(self, path: FieldPath) -> Iterator[ResourceField]:
@@ -207,12 +223,12 @@ class PodSet(Record):
         container_names = [segment.value for segment in path if isinstance(segment, Where)]
         for name, place in self.containers:
             if name in container_names or not container_names:
-                yield from place.fields(place.path_of(RESOURCES), rest)
-        for helper in self.place.additions.helpers:
+                yield from place.fields_at(place.path_of(RESOURCES), rest)
+        for helper in self.resource_part.operator_additions.helper_containers:
             if helper.name in container_names:
-                yield from self.place.fields(helper.replaced_by, rest)
+                yield from self.resource_part.fields_at(helper.resources_path, rest)
         if not any(map(self.is_sidecar, container_names)):
-            yield from self.fields(RESOURCES, rest)
+            yield from self.fields_for(RESOURCES, rest)
 
 
 def _hard_selectors(spec: PodSpec) -> Iterator[LabelSelector | None]:
@@ -228,11 +244,11 @@ def _hard_selectors(spec: PodSpec) -> Iterator[LabelSelector | None]:
 def _amount_fields(place: ResourcePart, rest: FieldPath) -> Iterator[ResourceField]:
     """Yield the fields that determine the amount at `rest`, such as ("requests", "cpu")."""
     # A later field overrides an earlier one, as Spark's `coreRequest` does `cores`.
-    for path, name in reversed(list(place.rules.amounts.items())):
+    for path, name in reversed(list(place.pod_rules.request_paths.items())):
         if any(str(segment).startswith(name) for segment in rest):
-            yield from place.fields(path)
+            yield from place.fields_at(path)
     if device_limits(place).keys() & set(rest):
-        yield from place.fields(f"{place.rules.device}.quantity")
+        yield from place.fields_at(f"{place.pod_rules.device_path}.quantity")
 
 
 def pod_set(
@@ -248,17 +264,19 @@ def pod_set(
     None. `patches` are further places whose placement rules apply.
     """
     resource = place.resource
-    rules = place.rules
+    rules = place.pod_rules
     names = {"name": resource.name, "part": place.name, "whole": whole_name}
     labels = {key: value.format(**names) for key, value in rules.labels.items()}
 
     # Find the other places from which this one inherits: the parent, unless the field
-    # `own_template` is set, or else a shared part, unless the flag `unshared_by` is set.
+    # `own_template_path` is set, or else a shared part, unless the flag `skip_shared_part_path` is set.
     parents = [ResourcePart(whole)] if whole is not None and whole.kind != resource.kind else []
-    inherited = parents if place.value(rules.own_template) is None else []
-    if rules.shared_part and not place.value(rules.unshared_by):
+    inherited = parents if place.value(rules.own_template_path) is None else []
+    if rules.shared_part and not place.value(rules.skip_shared_part_path):
         inherited = [ResourcePart(resource, rules.shared_part)]
-    defaults = [default for part in rules.inherits for default in places_in(resource, part)]
+    defaults = [
+        default for part in rules.inherits_from_parts for default in places_in(resource, part)
+    ]
     inherited = [*inherited, *defaults, *patches]
     sources = (*inherited, place)  # a later one overrides
     top = parents[0] if parents else place
@@ -282,16 +300,16 @@ def pod_set(
     spec = _with_zones(spec, top, rules, labels)
 
     # The operator's own labels override those that the resource states.
-    additions = place.additions
+    additions = place.operator_additions
     part_labels = dict(additions.labels.get(place.field, {}))
     labels = place.value(additions.more_labels, {}) | labels | part_labels
     for source in sources:
         labels = source.setting(LABELS, {}) | labels
     return PodSet(
-        place=place,
-        inherited=tuple(inherited),
+        resource_part=place,
+        inherited_parts=tuple(inherited),
         top=top,
-        prefix=rules.prefix.format(**names),
+        name_prefix=rules.name_prefix.format(**names),
         replicas=_count_replicas(place),
         labels=labels,
         spec=spec,
@@ -304,7 +322,9 @@ def pod_set(
 def _step_containers(resource: CustomResource, rules: PodRules) -> list[tuple[str, ResourcePart]]:
     """Return (container name, place) for each step of a Tekton TaskRun; [] for other kinds."""
     return [
-        (f"step-{step.name}", step) for part in rules.steps for step in places_in(resource, part)
+        (f"step-{step.name}", step)
+        for part in rules.step_list_paths
+        for step in places_in(resource, part)
     ]
 
 
@@ -332,11 +352,11 @@ def zone_requirement(top: ResourcePart, rules: PodRules) -> Iterator[tuple[Resou
     if zones is None:
         return
     for place in (top, *places_of(top.resource)):
-        if place.value(zones.field) is not None:
-            values = place.value(zones.values) if place == top else None
+        if place.value(zones.enabling_path) is not None:
+            values = place.value(zones.zones_path) if place == top else None
             condition = {"operator": "In", "values": values} if values else {"operator": "Exists"}
-            field = next(place.fields(zones.values if values else zones.field))
-            yield field, {"key": place.value(zones.key) or ZONE, **condition}
+            field = next(place.fields_at(zones.zones_path if values else zones.enabling_path))
+            yield field, {"key": place.value(zones.label_key_path) or ZONE, **condition}
             return
 
 
@@ -347,8 +367,8 @@ def _with_zones(
     zones = rules.zones
     for _, requirement in zone_requirement(top, rules):
         spec = with_node_requirement(spec, requirement)
-        if zones and zones.spreads_by and top.value(zones.field) is not None:
-            selector = {"matchLabels": {key: labels[key] for key in zones.spreads_by}}
+        if zones and zones.spread_label_keys and top.value(zones.enabling_path) is not None:
+            selector = {"matchLabels": {key: labels[key] for key in zones.spread_label_keys}}
             spec = _with_spread(spec, requirement["key"], selector)
     return spec
 
@@ -388,16 +408,20 @@ def _term_with_requirement(term: dict[str, Any], requirement: dict[str, Any]) ->
 
 def _count_replicas(place: ResourcePart) -> int:
     """Return how many pods a place asks for; 0 if the resource is idle, suspended or stopped."""
-    rules = place.rules
-    if any(place.value(path) == value for path, value in (*rules.idle, *rules.suspended)):
+    rules = place.pod_rules
+    if any(
+        place.value(path) == value for path, value in (*rules.no_pods_when, *rules.suspended_when)
+    ):
         return 0
     if place.resource.stop_mark:
         return 0
-    count = place.setting(REPLICAS, rules.replicas.get(place.field, 1))
-    count = min(count, place.value(rules.at_most, count))
-    count = max(count, 0, *(_read_number(place, minimum) for minimum in rules.at_least))
-    factor = place.value(rules.multiplied_by, 1) * (2 if place.value(rules.doubled_by) else 1)
-    factor = min(factor, place.value(rules.multiplier_at_most, factor))
+    count = place.setting(REPLICAS, rules.default_replicas.get(place.field, 1))
+    count = min(count, place.value(rules.max_replicas_path, count))
+    count = max(count, 0, *(_read_number(place, minimum) for minimum in rules.min_replicas_sources))
+    factor = place.value(rules.multiplier_path, 1) * (
+        2 if place.value(rules.standby_flag_path) else 1
+    )
+    factor = min(factor, place.value(rules.max_multiplier_path, factor))
     return int(max(count * factor, 0))
 
 
@@ -460,7 +484,7 @@ def with_value(document: dict[str, Any], path: str, value: Any) -> dict[str, Any
 def main_container_index(containers: list[dict[str, Any]], rules: PodRules) -> int:
     """Return the position of the main container, such as "postgres"; 0 if none has its name."""
     for index, container in enumerate(containers):
-        if container.get("name") == rules.container:
+        if container.get("name") == rules.main_container_name:
             return index
     return 0
 
@@ -470,8 +494,8 @@ def _with_resources(spec: dict[str, Any], rules: PodRules, stated: Any) -> dict[
     containers = list(spec.get("containers", ()))
     needs_main = stated or rules.default_resources or rules.adds_container
     names = (container.get("name") for container in containers)
-    if not containers or (needs_main and rules.container not in names):
-        containers.insert(0, {"name": rules.container or "main"})
+    if not containers or (needs_main and rules.main_container_name not in names):
+        containers.insert(0, {"name": rules.main_container_name or "main"})
     index = main_container_index(containers, rules)
     merged = _merge_resources(containers[index].get(RESOURCES, {}), stated)
     resources = merged if any(merged.values()) else rules.default_resources
@@ -483,14 +507,16 @@ def _with_anti_affinity(
     spec: dict[str, Any], place: ResourcePart, labels: dict[str, str]
 ) -> dict[str, Any]:
     """Return the spec with the term that the operator generates to keep its pods apart."""
-    generated = place.rules.anti_affinity
-    if generated is None or not place.value(generated.enabled, default=True):
+    generated = place.pod_rules.anti_affinity
+    if generated is None or not place.value(generated.enabled_path, default=True):
         return spec
     term = {
-        "topologyKey": place.value(generated.topology_key) or "kubernetes.io/hostname",
-        "labelSelector": {"matchLabels": {key: labels[key] for key in generated.selects}},
+        "topologyKey": place.value(generated.topology_key_path) or "kubernetes.io/hostname",
+        "labelSelector": {
+            "matchLabels": {key: labels[key] for key in generated.selector_label_keys}
+        },
     }
-    is_required = place.value(generated.type) in generated.required
+    is_required = place.value(generated.type_path) in generated.required_type_values
     path = f"{ANTI_AFFINITY}.{REQUIRED if is_required else PREFERRED}"
     entry = term if is_required else {"weight": 100, "podAffinityTerm": term}
     return with_value(spec, path, [entry, *(value_at(spec, path) or ())])

@@ -62,7 +62,7 @@ Stages = Iterator[RunStage | str]
 def _workflow_stages(resource: CustomResource) -> Stages:
     """Yield a stage for each template with a pod that is reached from the entrypoint or onExit."""
     # The workflow is the parent of the templates: the spec, or a CronWorkflow's `workflowSpec`.
-    (workflow,) = places_in(resource, resource.owner_kind.parts[0].rpartition(".")[0])
+    (workflow,) = places_in(resource, resource.owner_kind.part_paths[0].rpartition(".")[0])
     if workflow.below("workflowTemplateRef"):
         yield "its templates are in a WorkflowTemplate, which kschedx does not read"
     elif unread := _first_set_field(workflow, (*WORKFLOW_UNMODELLED, *WORKFLOW_DEFAULTS)):
@@ -146,13 +146,16 @@ def _template_stage(
         spec |= rules
 
     pod_type = "container" if place.below("script") is None else "script"
-    main = place.rules.container, replace(place, paths={RESOURCES: f"{pod_type}.resources"})
+    main = (
+        place.pod_rules.main_container_name,
+        replace(place, paths={RESOURCES: f"{pod_type}.resources"}),
+    )
     sidecars_part, init_containers_part = WORKFLOW_CONTAINERS
     sidecars = _containers_in(place, sidecars_part)
     init_containers = _containers_in(place, init_containers_part)
     spec[CONTAINERS] = [_container_entry(*container) for container in (main, *sidecars)]
     spec["initContainers"] = [_container_entry(*container) for container in init_containers]
-    pods = replace(pods, inherited=inherited, containers=(main, *sidecars, *init_containers))
+    pods = replace(pods, inherited_parts=inherited, containers=(main, *sidecars, *init_containers))
 
     if "{{" in repr(spec):  # Argo fills in {{parameters}} only when the Workflow runs
         return f"the placement of {name} has a parameter"
@@ -224,10 +227,10 @@ def stage_of_machine_without_requests(sets: Sequence[PodSet]) -> RunStage | None
     for pods in sets:
         if not pods.replicas:
             continue
-        place = pods.place
+        place = pods.resource_part
         requests = default_machine_requests(place)
         if requests and not stated_resources(place, defaults=()):
-            main = {"name": place.rules.container, RESOURCES: {"requests": requests}}
+            main = {"name": place.pod_rules.main_container_name, RESOURCES: {"requests": requests}}
             with_requests = replace(pods, spec={**pods.spec, CONTAINERS: [main]})
             doubt = "KubeVirt's cpuAllocationRatio and memoryOvercommit may not be the defaults"
             return RunStage(with_requests, doubt=doubt, best_case=pods)

@@ -47,7 +47,7 @@ _QUOTA_PREFIX: Final = "requests."
 class Accounting(Record):
     """The version-dependent rules for counting a pod's resources."""
 
-    pod_level: bool = True
+    uses_pod_level_resources: bool = True
     """Whether `spec.resources` overrides the sum of the containers (gate PodLevelResources)."""
     resize_status: bool = True
     """Whether the resources in container statuses count too (InPlacePodVerticalScaling)."""
@@ -90,7 +90,7 @@ class Accounting(Record):
     @classmethod
     def of(cls, release: Release) -> Self:
         return cls(
-            pod_level=release.enabled("PodLevelResources"),
+            uses_pod_level_resources=release.enabled("PodLevelResources"),
             resize_status=release.enabled("InPlacePodVerticalScaling"),
             pod_level_resize_status=release.enabled("InPlacePodLevelResourcesVerticalScaling"),
             resize_by_pod_sums=release.minor >= 37,
@@ -416,7 +416,7 @@ def pod_requests(
     else:
         total = _RequestAdder(default_requests or {}).peak(pod, _spec_requests)
     if pod_level is None:
-        pod_level = accounting.pod_level
+        pod_level = accounting.uses_pod_level_resources
     if pod_level:
         total.update(_pod_level_requests(pod, accounting, use_status=use_status))
     if pod.spec.overhead:
@@ -430,7 +430,7 @@ def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
         pod, lambda container: to_thousandths(container.spec.resources.limits)
     )
     pod_resources = pod.spec.resources
-    if accounting.pod_level and pod_resources is not None:
+    if accounting.uses_pod_level_resources and pod_resources is not None:
         limits = to_thousandths(pod_resources.limits)
         total |= {name: limits[name] for name in limits if supported_at_pod_level(name)}
     for name, value in to_thousandths(pod.spec.overhead).items():
@@ -498,7 +498,9 @@ def _count_requests(
     # Before 1.38, a pod with pod-level requests gets defaults only for resources that it does not
     # request anywhere.
     may_limit_defaults = (
-        scoring_defaults and accounting.pod_level and not accounting.scoring_defaults_always
+        scoring_defaults
+        and accounting.uses_pod_level_resources
+        and not accounting.scoring_defaults_always
     )
     if may_limit_defaults and _pod_level_requests(pod, accounting, use_status=False):
         requests = pod_requests(pod, accounting, use_status=use_status)

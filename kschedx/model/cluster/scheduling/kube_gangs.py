@@ -23,7 +23,7 @@ class KubeGang(Record):
     """Whether the group exists; None if that is unknown."""
     min_count: int = 0
     """The number of pods that must start together; 0 if the group is missing or was not read."""
-    condition: str = ""
+    unschedulable_message: str = ""
     """Why the scheduler could not place the group, according to its status; otherwise empty."""
 
 
@@ -36,14 +36,14 @@ def gang_of(pod: Pod, snapshot: Snapshot) -> KubeGang | None:
     if group_ref is not None:
         object_name = group_ref.pod_group_name or ""
         name = f"PodGroup {object_name}"
-        kind_was_read = snapshot.read(KubePodGroup, pod.namespace)
+        kind_was_read = snapshot.was_read(KubePodGroup, pod.namespace)
         if pod_group := snapshot.get(KubePodGroup, f"{pod.namespace}/{object_name}"):
             policy = pod_group.spec.scheduling_policy
             condition = _failure_message(pod_group)
     elif workload_ref is not None:
         object_name = workload_ref.name
         name = f"group {workload_ref.pod_group} of Workload {object_name}"
-        kind_was_read = snapshot.read(KubeWorkload, pod.namespace)
+        kind_was_read = snapshot.was_read(KubeWorkload, pod.namespace)
         workload = snapshot.get(KubeWorkload, f"{pod.namespace}/{object_name}")
         groups = workload.spec.pod_groups if workload is not None else ()
         policy = next(
@@ -55,7 +55,9 @@ def gang_of(pod: Pod, snapshot: Snapshot) -> KubeGang | None:
     if policy is not None:
         if policy.gang is None:
             return None
-        return KubeGang(name, exists=True, min_count=policy.gang.min_count, condition=condition)
+        return KubeGang(
+            name, exists=True, min_count=policy.gang.min_count, unschedulable_message=condition
+        )
     # The group was not found, which does not always prove that it is missing. Older snapshot files
     # lack the group's name, and a live cluster's groups are read only for pods that exist there.
     is_known_missing = kind_was_read and object_name and pod.metadata.uid

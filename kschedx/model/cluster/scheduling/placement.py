@@ -43,7 +43,7 @@ class RequiredNodeAffinity(Record):
 
     @classmethod
     def of(cls, pod: Pod) -> Self:
-        required = pod.spec.required_nodes
+        required = pod.spec.required_node_affinity
         return cls(
             tuple(pod.spec.node_selector.items()),
             None if required is None else parse_node_terms(required),

@@ -45,7 +45,7 @@ def group_name(pod: Pod) -> str:
 
 def unread_kinds(snapshot: Snapshot) -> tuple[str, ...]:
     """Return which of Volcano's kinds PodGroup and Queue were not fetched for the snapshot."""
-    return tuple(kind.kind_name for kind in (PodGroup, Queue) if not snapshot.read(kind))
+    return tuple(kind.kind_name for kind in (PodGroup, Queue) if not snapshot.was_read(kind))
 
 
 def new_group(pod: PodView) -> PodGroup:

@@ -199,17 +199,19 @@ def _known_objects(field: NamingField) -> Iterator[RequiredObject]:
     """
     cluster = field.cluster
     namespace = field.namespace
-    before_change = cluster.as_read or cluster
+    before_change = cluster.before_changes or cluster
     candidates = set(required_by_ready_pods(before_change, namespace))
-    for address in (*cluster.unread_objects, *cluster.read_keys, *cluster.rewritten):
+    for address in (*cluster.untyped_objects, *cluster.config_data_keys, *cluster.written_configs):
         kind, object_namespace, name = address
         if object_namespace != namespace:
             continue
-        document = cluster.unread_object(*address)  # from the input files
-        written = cluster.rewritten.get(address)  # by the simulated change
-        read_keys = cluster.read_keys.get(address)  # None if it was not read, or does not exist
+        document = cluster.untyped_object(*address)  # from the input files
+        written = cluster.written_configs.get(address)  # by the simulated change
+        read_keys = cluster.config_data_keys.get(
+            address
+        )  # None if it was not read, or does not exist
         if document or written or read_keys is not None:
-            written_keys: Iterable[str] = written.keys if written else ()
+            written_keys: Iterable[str] = written.presence_by_key if written else ()
             keys = (*data_keys_in(document), *(read_keys or ()), *written_keys)
             # The empty key stands for the object itself.
             candidates.update(RequiredObject(kind, name, key) for key in ("", *keys))
@@ -217,8 +219,8 @@ def _known_objects(field: NamingField) -> Iterator[RequiredObject]:
     # Leave out the objects and keys that a simulated change has removed. `written` is None for an
     # object that the change leaves alone, and its `keys` maps a removed key to False.
     for candidate in candidates:
-        written = cluster.contents_of(candidate.kind, namespace, candidate.name)
-        if written is None or (written.exists and written.keys.get(candidate.key, True)):
+        written = cluster.written_config(candidate.kind, namespace, candidate.name)
+        if written is None or (written.exists and written.presence_by_key.get(candidate.key, True)):
             yield candidate
 
 

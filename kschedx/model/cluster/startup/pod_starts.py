@@ -81,7 +81,7 @@ class PodStart(Record, dict=True):
         )
         if obstacle.path != ("image",) or obstacle.container not in with_placeholder:
             return False
-        if self.cluster.assumed_nodes:  # the made-up cluster of `check --no-cluster`
+        if self.cluster.invented_node_count:  # the made-up cluster of `check --no-cluster`
             return True
         if self.source.metadata.annotations.get(DRAFT_ANNOTATION):
             return True
@@ -93,7 +93,7 @@ class PodStart(Record, dict=True):
 
         That can happen because of webhooks and kubelet settings that kschedx cannot see.
         """
-        real_cluster = self.cluster.as_read or self.cluster
+        real_cluster = self.cluster.before_changes or self.cluster
         stored = self.stored
         if obstacle.path[0] == "readinessGates":  # `path` leads to the field at fault
             # If any Ready pod has the gate's condition, some controller sets that condition.

@@ -11,8 +11,8 @@ as missing, or a dump lacks it and no pod has ever started with it.
 The option `--read-keys` reads the names of the keys from the cluster. What it finds counts more
 than a Ready pod, which may have started before the object was deleted.
 
-In a snapshot, `rewritten` has the objects that the change writes or deletes, `read_keys` has what
-`--read-keys` found (None for a missing object), and `unread_object` returns an object of a dump. A
+In a snapshot, `rewritten` has the objects that the change writes or deletes, `config_data_keys` has what
+`--read-keys` found (None for a missing object), and `untyped_object` returns an object of a dump. A
 `RequiredObject` with an empty `key` stands for the whole object.
 """
 
@@ -84,7 +84,9 @@ class RequiredObjects(Record, dict=True):
     def missing_object_obstacles(self) -> Iterator[StartObstacle]:
         """Yield an obstacle for each required object or key that is missing or in doubt."""
         has_evidence = (
-            self.cluster.rewritten or self.cluster.read_keys or self._missing_before_change
+            self.cluster.written_configs
+            or self.cluster.config_data_keys
+            or self._missing_before_change
         )
         if self.source is self.stored and not has_evidence:
             return  # the workload is unchanged, and nothing shows that it lacks anything
@@ -95,14 +97,14 @@ class RequiredObjects(Record, dict=True):
             missing, lack = problem
             is_certain = lack.is_certain and not wanted.may_be_needless
             lacks_only_key = missing.key and lack is _Lack.ABSENT
-            written = self.cluster.contents_of(missing.kind, self.source.namespace, missing.name)
+            written = self.cluster.written_config(missing.kind, self.source.namespace, missing.name)
             yield StartObstacle(
                 lack.value.format(missing),
                 NeedKind.OBJECT,
                 is_certain,
-                requirement=missing,
-                is_unread=lack is _Lack.NOT_KNOWN,
-                keys=self._compare_keys(missing.without_key) if lacks_only_key else None,
+                missing_object=missing,
+                is_object_unread=lack is _Lack.NOT_KNOWN,
+                key_mismatch=self._compare_keys(missing.without_key) if lacks_only_key else None,
                 is_key_left_out=bool(
                     missing.key and written and lack in (_Lack.ABSENT, _Lack.DELETED)
                 ),
@@ -115,9 +117,9 @@ class RequiredObjects(Record, dict=True):
         """
         cluster = self.cluster
         address = (target.kind, self.source.namespace, target.name)
-        document = cluster.unread_object(*address)
-        keys = cluster.read_keys.get(address) if document is None else data_keys_in(document)
-        if keys is None or cluster.contents_of(*address):
+        document = cluster.untyped_object(*address)
+        keys = cluster.config_data_keys.get(address) if document is None else data_keys_in(document)
+        if keys is None or cluster.written_config(*address):
             return None
         needed = {
             wanted.key
@@ -143,7 +145,7 @@ class RequiredObjects(Record, dict=True):
         of_template = requirements_of(self.source, self.cluster) or ()
         yield from of_template
         # Admission gives a pod without pull secrets those of its ServiceAccount.
-        if self.cluster.rewritten and not any(wanted.is_for_images for wanted in of_template):
+        if self.cluster.written_configs and not any(wanted.is_for_images for wanted in of_template):
             key = f"{self.source.namespace}/{service_account_of(self.source, self.cluster)}"
             if account := self.cluster.get(ServiceAccount, key):
                 yield from requirements_of(account, self.cluster) or ()
@@ -156,24 +158,28 @@ class RequiredObjects(Record, dict=True):
         if wanted.without_key == _ROOT_CA.without_key:
             return None if wanted.key in ("", _ROOT_CA.key) else (wanted, _Lack.ABSENT)
         # What the change has left of the object; None if the change does not touch it.
-        written = self.cluster.contents_of(wanted.kind, self.source.namespace, wanted.name)
+        written = self.cluster.written_config(wanted.kind, self.source.namespace, wanted.name)
         if wanted.key and self._is_binary_variable(wanted, written):
             return wanted, _Lack.BINARY
         if written is not None:
             if not written.exists:
                 return wanted.without_key, _Lack.DELETED
-            # An object that `is_assumed`, such as an operator's, counts as having every key.
-            if not wanted.key or written.keys.get(wanted.key) or written.is_assumed:
+            # An object that `assumes_all_keys`, such as an operator's, counts as having every key.
+            if (
+                not wanted.key
+                or written.presence_by_key.get(wanted.key)
+                or written.assumes_all_keys
+            ):
                 return None
             # `keys` maps a written key to True and a removed one to False. None here is unknown.
-            keeps_key = written.keys.get(wanted.key, written.keeps_other_keys)
+            keeps_key = written.presence_by_key.get(wanted.key, written.keeps_other_keys)
             if not keeps_key:
                 return self._problem_after_write(wanted, written, is_gone=keeps_key is False)
 
         # The change leaves the object or key as it was. Did it exist before?
-        if wanted.may_be_needless or self.cluster.assumed_nodes:
+        if wanted.may_be_needless or self.cluster.invented_node_count:
             return None  # the pod may start without it, or there is no real cluster to look at
-        is_read = (wanted.kind, self.source.namespace, wanted.name) in self.cluster.read_keys
+        is_read = (wanted.kind, self.source.namespace, wanted.name) in self.cluster.config_data_keys
         if not is_read and self._is_in_use(wanted):
             return None
         return self._problem_in_input(wanted)
@@ -189,16 +195,16 @@ class RequiredObjects(Record, dict=True):
         existed = not written.is_new and self._is_in_use(wanted)
         if is_gone:
             return wanted, _Lack.DELETED if existed else _Lack.ABSENT
-        if written.keys and self._was_read_without(wanted):
+        if written.presence_by_key and self._was_read_without(wanted):
             return self._problem_in_input(wanted)
         if existed:
             return wanted, _Lack.MAY_BE_REMOVED
         # An object that is written without any data is probably filled in later.
-        return wanted, _Lack.NOT_KNOWN if written.keys else _Lack.NOT_MADE_YET
+        return wanted, _Lack.NOT_KNOWN if written.presence_by_key else _Lack.NOT_MADE_YET
 
     def _was_read_without(self, wanted: RequiredObject) -> bool:
         """Return whether `--read-keys` found that the key did not exist before the change."""
-        read = self.cluster.read_keys
+        read = self.cluster.config_data_keys
         address = (wanted.kind, self.source.namespace, wanted.name)
         return address in read and wanted.key not in (read[address] or ())
 
@@ -207,7 +213,7 @@ class RequiredObjects(Record, dict=True):
         if written:
             binary_keys = written.binary_keys
         else:
-            document = self.cluster.unread_object(wanted.kind, self.source.namespace, wanted.name)
+            document = self.cluster.untyped_object(wanted.kind, self.source.namespace, wanted.name)
             binary_keys = binary_keys_in(document)
         if wanted.key not in binary_keys:
             return False
@@ -219,11 +225,13 @@ class RequiredObjects(Record, dict=True):
         cluster = self.cluster
         namespace = self.source.namespace
         address = wanted.kind, namespace, wanted.name
-        document = cluster.unread_object(*address)
-        keys = cluster.read_keys.get(address) if document is None else data_keys_in(document)
+        document = cluster.untyped_object(*address)
+        keys = cluster.config_data_keys.get(address) if document is None else data_keys_in(document)
         if keys is not None and (not wanted.key or wanted.key in keys):
             return None
-        is_read = address in cluster.read_keys or cluster.has_listed(wanted.kind, namespace)
+        is_read = address in cluster.config_data_keys or cluster.has_listed_untyped(
+            wanted.kind, namespace
+        )
         if keys is None and not is_read:
             if wanted.without_key in self._missing_before_change:
                 return wanted.without_key, _Lack.ABSENT
@@ -244,16 +252,20 @@ class RequiredObjects(Record, dict=True):
 
     @cached_property
     def _required_before_change(self) -> set[RequiredObject]:
-        required = requirements_met_by_running(self.stored, self.cluster.as_read or self.cluster)
+        required = requirements_met_by_running(
+            self.stored, self.cluster.before_changes or self.cluster
+        )
         return {wanted for wanted in required if not _is_among(wanted, self._missing_before_change)}
 
     @cached_property
     def _missing_before_change(self) -> set[RequiredObject]:
-        return _known_missing(self.stored, self.cluster.as_read or self.cluster)
+        return _known_missing(self.stored, self.cluster.before_changes or self.cluster)
 
     @cached_property
     def _required_by_ready_pods(self) -> set[RequiredObject]:
-        return required_by_ready_pods(self.cluster.as_read or self.cluster, self.source.namespace)
+        return required_by_ready_pods(
+            self.cluster.before_changes or self.cluster, self.source.namespace
+        )
 
 
 def _is_among(wanted: RequiredObject, missing: set[RequiredObject]) -> bool:
@@ -271,7 +283,7 @@ def _missing_in_dump(item: Object, cluster: Snapshot) -> set[RequiredObject]:
     """Return what a workload requires and a dump lacks, unless a pod has started with it."""
     namespace = item.namespace
     # Without all pods, the input cannot show that none has started.
-    if not cluster.unread_objects or cluster.lacks_pods or not cluster.read(Pod, namespace):
+    if not cluster.untyped_objects or cluster.lacks_pods or not cluster.was_read(Pod, namespace):
         return set()
     required = requirements_met_by_running(item, cluster)
     absent = {wanted for wanted in required if _dump_lacks(wanted, namespace, cluster)}
@@ -291,9 +303,9 @@ def _dump_lacks(wanted: RequiredObject, namespace: str, cluster: Snapshot) -> bo
     """Return whether a dump has objects of the wanted kind, but not that object or its key."""
     if wanted.without_key == _ROOT_CA.without_key:
         return False
-    document = cluster.unread_object(wanted.kind, namespace, wanted.name)
+    document = cluster.untyped_object(wanted.kind, namespace, wanted.name)
     if document is None:
-        return cluster.has_listed(wanted.kind, namespace)
+        return cluster.has_listed_untyped(wanted.kind, namespace)
     # Somebody may have removed the data before sharing the dump.
     keys = data_keys_in(document)
     return bool(wanted.key and keys) and wanted.key not in keys
@@ -345,23 +357,23 @@ def worst_lost_requirement(item: Object, cluster: Snapshot) -> StartObstacle | N
     """
     # Only what the change takes away counts. So ignore what was missing before, and what a newly
     # created object lacks.
-    if cluster.read_keys:
-        cluster = replace(cluster, read_keys={})
-    if any(contents.is_new for contents in cluster.rewritten.values()):
+    if cluster.config_data_keys:
+        cluster = replace(cluster, config_data_keys={})
+    if any(contents.is_new for contents in cluster.written_configs.values()):
         rewritten = {
             address: contents
-            for address, contents in cluster.rewritten.items()
+            for address, contents in cluster.written_configs.items()
             if not contents.is_new
         }
-        cluster = replace(cluster, rewritten=rewritten)
+        cluster = replace(cluster, written_configs=rewritten)
     obstacles = RequiredObjects(
         source=item, stored=item, cluster=cluster
     ).missing_object_obstacles()
-    missing = _known_missing(item, cluster.as_read or cluster)
+    missing = _known_missing(item, cluster.before_changes or cluster)
     losses = (
         obstacle
         for obstacle in obstacles
-        if not (obstacle.requirement and _is_among(obstacle.requirement, missing))
+        if not (obstacle.missing_object and _is_among(obstacle.missing_object, missing))
     )
     return max(losses, key=lambda obstacle: obstacle.is_certain, default=None)
 

@@ -60,7 +60,7 @@ class StartObstacle(Record):
 
     clause: str
     """The reason, worded as a part of a sentence about the pod."""
-    need: NeedKind | None = None
+    need_kind: NeedKind | None = None
     """What the pod waits for; None if its own spec is at fault."""
     is_certain: bool = True
     container: str = ""
@@ -72,14 +72,14 @@ class StartObstacle(Record):
     """The value of the field at `path`, if it looks like a slip; otherwise empty."""
     intended_value: str = ""
     """The value that the author probably intended instead of `value`; empty if none is likely."""
-    requirement: RequiredObject | None = None
+    missing_object: RequiredObject | None = None
     """The ConfigMap, Secret or key that the pod lacks; None for other obstacles."""
-    is_unread: bool = False
-    """Whether the obstacle is uncertain only because `requirement` was not read."""
-    keys: KeyMismatch | None = None
+    is_object_unread: bool = False
+    """Whether the obstacle is uncertain only because `missing_object` was not read."""
+    key_mismatch: KeyMismatch | None = None
     """If a key is missing from an object whose keys were read, the comparison of the keys."""
     is_key_left_out: bool = False
-    """Whether `requirement` is a key, and the change writes its object without it."""
+    """Whether `missing_object` is a key, and the change writes its object without it."""
     image: str = ""
     """The image whose name is invalid, without any password; empty for other obstacles."""
 
@@ -89,10 +89,10 @@ class StartObstacle(Record):
 
         A pipeline may create a missing object, set an image, or substitute a "${VARIABLE}".
         """
-        return self.need is NeedKind.OBJECT or self.path == ("image",) or "${" in self.value
+        return self.need_kind is NeedKind.OBJECT or self.path == ("image",) or "${" in self.value
 
     @property
-    def predicate(self) -> str:
+    def verb_phrase(self) -> str:
         """The words that follow the pod's name in a sentence about the obstacle."""
         return "never becomes Ready" if self.blocks_only_readiness else "cannot start"
 

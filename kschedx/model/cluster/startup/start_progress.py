@@ -54,11 +54,11 @@ _MISSING_OBJECTS: Final = (Meaning.MISSING_KEY, Meaning.MISSING_SECRET, Meaning.
 class StartProgress(Record):
     """How far a Pending pod has started on its node, according to its status, events and node."""
 
-    seconds: int | None
+    seconds_on_node: int | None
     """Seconds since the pod got its node; None if unknown."""
     is_time_exact: bool
-    """Whether the time of the snapshot is known. If not, `seconds` is a lower bound."""
-    node_ready: str
+    """Whether the time of the snapshot is known. If not, `seconds_on_node` is a lower bound."""
+    node_ready_status: str
     """The status of the node's Ready condition, "Gone" for a deleted node, or "" if unknown."""
     lacks_container_statuses: bool
     """Whether the pod's status has no container statuses at all."""
@@ -96,9 +96,9 @@ class StartProgress(Record):
         # If the input omits fields of the pod, it may also omit the time when the pod got its node.
         has_exact_start = bool(status.start_time or not snapshot.unknown_fields_of(pod))
         return cls(
-            seconds=_seconds_on_node(pod, snapshot, calendar),
-            is_time_exact=calendar.known and has_exact_start,
-            node_ready=node_readiness(pod.spec.node_name, snapshot),
+            seconds_on_node=_seconds_on_node(pod, snapshot, calendar),
+            is_time_exact=calendar.has_known_start and has_exact_start,
+            node_ready_status=node_readiness(pod.spec.node_name, snapshot),
             lacks_container_statuses=not statuses,
             container=_container_named(pod, current.name) if current is not None else None,
             restarts=current.restart_count if current is not None else 0,
@@ -116,20 +116,20 @@ class StartProgress(Record):
     @property
     def missing_object(self) -> RequiredObject | None:
         """The ConfigMap, Secret or key that the kubelet waits for; None if it names none."""
-        for phrase in self.symptom.phrases if self.symptom else ():
+        for phrase in self.symptom.known_phrases if self.symptom else ():
             is_of_pod = phrase.meaning in _MISSING_OBJECTS and "pull" not in phrase.template
-            if is_of_pod and phrase.names:
+            if is_of_pod and phrase.object_names:
                 kind = "Secret" if "secret" in phrase.template.lower() else "ConfigMap"
                 # The phrase on a key names it first, and then "namespace/name".
-                key = phrase.names[0] if phrase.meaning is Meaning.MISSING_KEY else ""
-                name = phrase.names[-1]
+                key = phrase.object_names[0] if phrase.meaning is Meaning.MISSING_KEY else ""
+                name = phrase.object_names[-1]
                 return RequiredObject(kind, name.rpartition("/")[2] if key else name, key)
         return None
 
     @property
     def node_down(self) -> bool:
         """Whether the node is gone, or its kubelet has stopped reporting."""
-        return self.node_ready in ("Gone", "Unknown")
+        return self.node_ready_status in ("Gone", "Unknown")
 
     @property
     def is_starting_normally(self) -> bool:
@@ -138,16 +138,16 @@ class StartProgress(Record):
         lacks_key = (
             self.setup_failure is not None and self.setup_failure.meaning is Meaning.MISSING_KEY
         )
-        if faulty or lacks_key or self.seconds is None:
+        if faulty or lacks_key or self.seconds_on_node is None:
             return False
         # These states are normal only at the very start. Pulling an image may take longer.
         if (
             self.lacks_container_statuses
             or self.setup_failure is not None
-            or self.node_ready == "False"
+            or self.node_ready_status == "False"
         ):
-            return self.is_time_exact and self.seconds < KUBELET_SECONDS
-        return self.seconds < RETRY_SECONDS
+            return self.is_time_exact and self.seconds_on_node < KUBELET_SECONDS
+        return self.seconds_on_node < RETRY_SECONDS
 
 
 def unmounted_volumes(event: ReportedMessage) -> list[str]:
@@ -246,7 +246,7 @@ def _seconds_on_node(pod: Pod, snapshot: Snapshot, calendar: Calendar) -> int | 
         return None
     # If the snapshot's time is unknown, its newest timestamp stands in. An offset of 0 may then
     # only mean that the pod's own timestamp is the newest.
-    if offset == 0 and not (calendar.known or has_heartbeat):
+    if offset == 0 and not (calendar.has_known_start or has_heartbeat):
         return None
     return max(0, -offset)
 
@@ -255,7 +255,7 @@ def node_readiness(name: str, snapshot: Snapshot) -> str:
     """Return the status of a node's Ready condition, "Gone" if it is deleted, or "" if unknown."""
     node = snapshot.get(Node, name)
     if node is None:
-        return "Gone" if snapshot.complete and snapshot.read(Node) else ""
+        return "Gone" if snapshot.complete and snapshot.was_read(Node) else ""
     return node.readiness
 
 

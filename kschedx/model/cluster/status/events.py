@@ -85,23 +85,23 @@ class ReportedMessage(Record):
 
     reason: str
     """The reason, such as "ProvisioningFailed"."""
-    phrases: tuple[Phrase, ...]
+    known_phrases: tuple[Phrase, ...]
     """The error phrases that kschedx recognizes in the message, the most specific first."""
     text: str
     """The message without credentials. A saved snapshot keeps only its known phrases."""
     component: str = ""
     """The component that sent the event, such as "cluster-autoscaler"; empty if unknown."""
-    times: int = 1
+    occurrence_count: int = 1
     """How often the event has occurred."""
     seen_at: str = ""
     """Timestamp of the last occurrence; empty if unknown."""
     first_seen_at: str = ""
-    warning: bool = False
+    is_warning: bool = False
     """Whether this is an event of the type Warning."""
     source: Origin | None = None
     """The object and field that the message was read from."""
     event_reason: str = ""
-    """The reason of the event that `times` counts, if `reason` is that of a container's status."""
+    """The reason of the event that `occurrence_count` counts, if `reason` is that of a container's status."""
 
     @classmethod
     def of(cls, reason: str, message: str, source: Origin | None = None) -> Self:
@@ -113,10 +113,10 @@ class ReportedMessage(Record):
         return replace(
             cls.of(event.reason, event.message, Origin.of(event, "message")),
             component=event.component,
-            times=event.occurrences,
+            occurrence_count=event.occurrences,
             seen_at=event.last_seen_at,
             first_seen_at=event.metadata.creation_timestamp or event.last_seen_at,
-            warning=event.type == "Warning",
+            is_warning=event.type == "Warning",
         )
 
     @classmethod
@@ -127,23 +127,23 @@ class ReportedMessage(Record):
     @property
     def meaning(self) -> Meaning | None:
         """The most specific kind of problem in the message, such as MISSING_SECRET; else None."""
-        return self.phrases[0].meaning if self.phrases else None
+        return self.known_phrases[0].meaning if self.known_phrases else None
 
-    def phrase(self, *meanings: Meaning) -> Phrase | None:
+    def find_phrase(self, *meanings: Meaning) -> Phrase | None:
         """Return the most specific phrase in the message with one of these meanings, or None."""
-        return next((phrase for phrase in self.phrases if phrase.meaning in meanings), None)
+        return next((phrase for phrase in self.known_phrases if phrase.meaning in meanings), None)
 
     @property
     def nominee(self) -> str:
         """The NodeClaim or node that Karpenter's Nominated event names; "" for other events."""
-        phrase = self.phrase(Meaning.NOMINATED) if self.reason == NOMINATED else None
-        return phrase.names[0] if phrase and phrase.names else ""
+        phrase = self.find_phrase(Meaning.NOMINATED) if self.reason == NOMINATED else None
+        return phrase.object_names[0] if phrase and phrase.object_names else ""
 
     @property
     def nominated_node(self) -> str:
         """The node that a Nominated event names besides its NodeClaim; otherwise `nominee`."""
-        phrase = self.phrase(Meaning.NOMINATED)
-        return phrase.names[-1] if phrase and self.nominee else ""
+        phrase = self.find_phrase(Meaning.NOMINATED)
+        return phrase.object_names[-1] if phrase and self.nominee else ""
 
     @property
     def is_verbatim(self) -> bool:
@@ -178,8 +178,8 @@ class ReportedMessage(Record):
         A saved snapshot lacks the full message. The quote is then the most specific error phrase
         that kschedx recognized, such as "no space left on device".
         """
-        if self.phrases and not self.is_verbatim:
-            return quota_figures(self.text) or self.phrases[0].text.replace('"', "'")
+        if self.known_phrases and not self.is_verbatim:
+            return quota_figures(self.text) or self.known_phrases[0].text.replace('"', "'")
         text = self._cleaned_text
         if len(text) > _MAX_QUOTE:
             text = without_request_ids(_LONG_VALUE.sub(_elide_data, text))
@@ -215,7 +215,7 @@ class ReportedMessage(Record):
     @property
     def _main_phrase(self) -> str:
         """The most specific known phrase other than a general network failure; "" if none."""
-        for phrase in self.phrases:
+        for phrase in self.known_phrases:
             if phrase.meaning is not Meaning.NETWORK_FAILED:
                 return phrase.text.replace('"', "'")  # The same replacement as in a quote.
         return ""
@@ -229,7 +229,7 @@ class ReportedMessage(Record):
         return clauses[-1] if clauses else None
 
     @property
-    def gist(self) -> str:
+    def short_excerpt(self) -> str:
         """A few words of the message around its most specific known phrase; "" if it has none."""
         match = self._find_main_clause(self._cleaned_text) if self.is_verbatim else None
         clause = match[0] if match else ""
@@ -239,38 +239,38 @@ class ReportedMessage(Record):
             return clause
         return self._main_phrase.rstrip(":,")
 
-    def age(self, calendar: Calendar) -> int | None:
+    def age_seconds(self, calendar: Calendar) -> int | None:
         """Return the seconds since the last occurrence; None if that is unknown."""
         return age_of(self.seen_at, calendar)
 
     def is_stale(self, calendar: Calendar) -> bool:
         """Return whether the last occurrence is known to be too old to describe the present."""
-        return (self.age(calendar) or 0) > STALE_SECONDS
+        return (self.age_seconds(calendar) or 0) > STALE_SECONDS
 
-    def occurrences(self, calendar: Calendar) -> str:
+    def describe_occurrences(self, calendar: Calendar) -> str:
         """Return words such as "FailedMount 5 times, last 20s ago"."""
-        age = self.age(calendar)
+        age = self.age_seconds(calendar)
         reason = self.event_reason or self.reason
         ago = f" {format_roughly(age)} ago" if age else ""
-        if self.times == 1:
+        if self.occurrence_count == 1:
             return f"{reason}{ago}"
         last_time = f", last{ago}" if ago else ""
-        return f"{reason} {self.times} times{last_time}"
+        return f"{reason} {self.occurrence_count} times{last_time}"
 
     def summary(self, calendar: Calendar) -> Statement:
         """Return words such as `FailedMount 5 times, last 20s ago: "..."`, with their source."""
-        return Statement(f"{self.occurrences(calendar)}{self.quote_suffix}", self.source)
+        return Statement(f"{self.describe_occurrences(calendar)}{self.quote_suffix}", self.source)
 
     def statement(self, who: str, calendar: Calendar) -> Statement:
         """Return `summary` as a full sentence, whose subject `who` is the reporting component."""
-        if self.times > 1:
+        if self.occurrence_count > 1:
             verb = "has reported"
-        elif self.age(calendar):  # once, at a known time in the past
+        elif self.age_seconds(calendar):  # once, at a known time in the past
             verb = "reported"
         else:
             verb = "reports"
         return Statement(
-            f"{who} {verb} {self.occurrences(calendar)}{self.quote_suffix}.", self.source
+            f"{who} {verb} {self.describe_occurrences(calendar)}{self.quote_suffix}.", self.source
         )
 
 
@@ -358,10 +358,10 @@ def repeats_container_status(report: ReportedMessage) -> bool:
 
 def is_refuted(report: ReportedMessage, item: Object, snapshot: Snapshot) -> bool:
     """Return whether a report about `item` misses a ConfigMap or a StorageClass that exists."""
-    if missing_class := report.phrase(Meaning.MISSING_CLASS):
-        return any(name in snapshot.all(StorageClass) for name in missing_class.names)
-    phrase = report.phrase(Meaning.MISSING_CONFIG_MAP)
-    names = phrase.names if phrase else ()
+    if missing_class := report.find_phrase(Meaning.MISSING_CLASS):
+        return any(name in snapshot.all(StorageClass) for name in missing_class.object_names)
+    phrase = report.find_phrase(Meaning.MISSING_CONFIG_MAP)
+    names = phrase.object_names if phrase else ()
     # `other_config_maps` lists the ConfigMaps in the input files whose data kschedx ignores.
     return any(f"{item.namespace}/{name}" in snapshot.other_config_maps for name in names)
 

@@ -152,7 +152,9 @@ def _pod_fault(pod: Pod, cluster: ClusterView) -> Fault | None:
         return None
     # This comes first, because the exit codes of such a pod's containers are older.
     if event := _find_sandbox_failure(pod, cluster.snapshot):
-        detail = f"has the Warning {event.occurrences(cluster.calendar)}{event.quote_suffix}"
+        detail = (
+            f"has the Warning {event.describe_occurrences(cluster.calendar)}{event.quote_suffix}"
+        )
         return Fault("cannot start again", detail, event.source, kind=FaultKind.LOST_SANDBOX)
     for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
         if fault := _container_fault(pod, status, cluster):
@@ -167,7 +169,7 @@ def _pod_fault(pod: Pod, cluster: ClusterView) -> Fault | None:
         detail = "is not Ready, and its node does not report"
         return Fault("is not Ready", detail, Origin.of(pod, "status"))
     if probe := latest_event(cluster.snapshot, pod, "Unhealthy"):
-        warning = f"{probe.occurrences(cluster.calendar)}{probe.quote_suffix}"
+        warning = f"{probe.describe_occurrences(cluster.calendar)}{probe.quote_suffix}"
         return Fault("is not Ready", f"is not Ready, and has the Warning {warning}", probe.source)
     return Fault("is not Ready", "runs, but is not Ready", Origin.of(pod, "status"))
 

@@ -39,8 +39,8 @@ class MissingFact(NamedTuple):
 
 def describe_unseen_pods(snapshot: Snapshot) -> str:
     """Return a clause if the nodes may have pods that were not read; else empty."""
-    as_read = snapshot.as_read or snapshot
-    if not as_read.read(Pod):
+    as_read = snapshot.before_changes or snapshot
+    if not as_read.was_read(Pod):
         return "no pods were read, so every node looks empty"
     return "the input has the pods of only some namespaces" if as_read.lacks_pods else ""
 
@@ -53,7 +53,7 @@ def missing_fact(pod: Pod, source: Object, snapshot: Snapshot) -> MissingFact | 
     if clause := describe_unseen_pods(snapshot):
         return MissingFact(clause)
 
-    if unreadable_kinds := (snapshot.as_read or snapshot).unread:
+    if unreadable_kinds := (snapshot.before_changes or snapshot).unreadable_kinds:
         for kind, effect in _kinds_affecting_admission(pod, source, snapshot):
             if kind.kind_name in unreadable_kinds:
                 clause = f"the {kind.kind_name} objects could not be read, and {effect}"
@@ -75,7 +75,7 @@ def _kinds_lacking_for_update(
 
     Each kind comes with a clause on why it matters. Nothing is yielded for a new workload.
     """
-    stored = (snapshot.as_read or snapshot).get(type(source), key_of(source))
+    stored = (snapshot.before_changes or snapshot).get(type(source), key_of(source))
     if not isinstance(stored, PodOwner):
         return
     old_spec = stored.template.spec
@@ -84,19 +84,19 @@ def _kinds_lacking_for_update(
     is_new_class = (
         name and name != old_spec.runtime_class_name and not snapshot.get(RuntimeClass, name)
     )
-    if is_new_class and not snapshot.read(RuntimeClass):
+    if is_new_class and not snapshot.was_read(RuntimeClass):
         yield RuntimeClass, f"so {name} is unknown"
 
     # A quota on cpu or memory rejects a pod unless every container states that resource.
     dropped_requests = sorted(_requested_by_all(old_spec) - _requested_by_all(pod.spec))
-    if dropped_requests and not snapshot.read(ResourceQuota):
+    if dropped_requests and not snapshot.was_read(ResourceQuota):
         yield ResourceQuota, f"and one may require a {dropped_requests[0]} request"
 
-    if not snapshot.read(VerticalPodAutoscaler) and _passes_vertical_autoscaler(pod, snapshot):
+    if not snapshot.was_read(VerticalPodAutoscaler) and _passes_vertical_autoscaler(pod, snapshot):
         yield VerticalPodAutoscaler, "and one may resize its pods"
 
     quotas = snapshot.in_namespace(ResourceQuota, pod.namespace).values()
-    if snapshot.read(ReplicaSet):
+    if snapshot.was_read(ReplicaSet):
         return
     if any("count/replicasets.apps" in quota.spec.hard for quota in quotas):
         yield ReplicaSet, "and a ResourceQuota counts them"
@@ -137,7 +137,7 @@ def _has_account(name: str, source: Object, snapshot: Snapshot) -> bool:
     """Return whether a ServiceAccount is in the manifests, or the workload uses it already."""
     if name == "default" or snapshot.get(ServiceAccount, f"{source.namespace}/{name}"):
         return True
-    as_read = snapshot.as_read or snapshot
+    as_read = snapshot.before_changes or snapshot
     stored = as_read.get(type(source), key_of(source))
     return (
         stored is not None

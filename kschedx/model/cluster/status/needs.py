@@ -220,9 +220,9 @@ class Need(Record):
     """What is waited for, such as a taint's key, a driver's name, or "Secret tls"."""
     nodes: tuple[str, ...] = ()
     """The nodes that lack what is needed, if each node must have its own, such as a label."""
-    waited: int | None = None
+    waited_seconds: int | None = None
     """A lower bound on the seconds that the need has been unmet; None if that is unknown."""
-    certain: bool = True
+    is_expected_on_nodes: bool = True
     """Whether `nodes` are meant to meet the need, so that an agent that avoids them is at fault."""
     object_kind: str = ""
     """The kind of a missing object, or "key" for a key in a Secret or a ConfigMap."""
@@ -242,14 +242,14 @@ class Need(Record):
         return self.duty.wanted.format(self.name)
 
     @property
-    def task(self) -> str:
+    def actor_task(self) -> str:
         return self.duty.task.format(self.name)
 
     @property
-    def result(self) -> str:
+    def result_clause(self) -> str:
         return self.duty.result.format(self.name)
 
     @property
-    def overdue(self) -> bool:
+    def is_overdue(self) -> bool:
         """Whether the actor should have met the need by now."""
-        return self.duty.seconds is not None and (self.waited or 0) > self.duty.seconds
+        return self.duty.seconds is not None and (self.waited_seconds or 0) > self.duty.seconds

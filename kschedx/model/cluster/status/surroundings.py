@@ -137,7 +137,7 @@ def present_warnings(item: Object, cluster: ClusterView) -> Iterator[ReportedMes
     seen = set()
     for event in events_of(cluster.snapshot, item):
         key = _repetition_key(event)
-        is_new_warning = event.warning and key not in seen
+        is_new_warning = event.is_warning and key not in seen
         if is_new_warning and not _is_outdated_or_redundant(event, item, cluster):
             seen.add(key)
             yield event
@@ -155,9 +155,9 @@ def _is_unknown_event(
     event: ReportedMessage, cluster: ClusterView, routine: Collection[str]
 ) -> bool:
     """Return whether a Normal event is recent, and is neither routine nor about a success."""
-    if event.warning or event.reason in routine or _SUCCESS.search(event.reason):
+    if event.is_warning or event.reason in routine or _SUCCESS.search(event.reason):
         return False
-    if event.phrase(Meaning.EVICTION_CANCELLED) is not None:
+    if event.find_phrase(Meaning.EVICTION_CANCELLED) is not None:
         return False
     return not event.is_stale(cluster.calendar)
 
@@ -197,7 +197,7 @@ def _is_outdated_or_redundant(event: ReportedMessage, item: Object, cluster: Clu
     errors = (
         phrases_in(status.state.waiting.message) for status in statuses if status.state.waiting
     )
-    return bool(event.phrases) and event.phrases in errors
+    return bool(event.known_phrases) and event.known_phrases in errors
 
 
 def _is_scheduling_failure(event: ReportedMessage) -> bool:
@@ -207,9 +207,11 @@ def _is_scheduling_failure(event: ReportedMessage) -> bool:
 
 def warning_fault(event: ReportedMessage, cluster: ClusterView) -> Fault:
     """Word an event as a `Fault` of its object: "has the Warning FailedMount 5 times, ..."."""
-    event_type = "Warning" if event.warning else "event"
+    event_type = "Warning" if event.is_warning else "event"
     state = f"has the {event_type} {event.reason}"
-    detail = f"has the {event_type} {event.occurrences(cluster.calendar)}{event.quote_suffix}"
+    detail = (
+        f"has the {event_type} {event.describe_occurrences(cluster.calendar)}{event.quote_suffix}"
+    )
     return Fault(state, detail, event.source)
 
 
@@ -340,13 +342,13 @@ class Surroundings(Record, dict=True):
                 isinstance(item, Pod) and _is_unknown_event(event, cluster, routine)
             )
             if is_notable:
-                yield _Ranked(nearness if event.warning else nearness - 1, statement)
+                yield _Ranked(nearness if event.is_warning else nearness - 1, statement)
             elif _is_scheduling_failure(event):
                 # A saved snapshot lacks the message but must give the same answer, so omit it.
-                text = f"{name} has the Warning {event.occurrences(cluster.calendar)}."
-                if not (newest_failure and event.phrases == newest_failure.phrases):
+                text = f"{name} has the Warning {event.describe_occurrences(cluster.calendar)}."
+                if not (newest_failure and event.known_phrases == newest_failure.known_phrases):
                     yield _Ranked(_EARLIER, Statement(text, event.source))
-            elif event.warning:
+            elif event.is_warning:
                 yield _Ranked(_EARLIER, statement)
 
     def _sibling_reports(self) -> Iterator[_Ranked]:

@@ -52,7 +52,7 @@ def single_node_volumes_of(pod: Pod, snapshot: Snapshot) -> Iterator[SingleNodeV
     Yield nothing in the cluster that `check --no-cluster` makes up, because the node that each pod
     gets there is only a guess.
     """
-    if snapshot.assumed_nodes:
+    if snapshot.invented_node_count:
         return
     for claim, volume in bound_volumes(pod, snapshot):
         if not is_for_one_node(volume, snapshot):
@@ -62,7 +62,7 @@ def single_node_volumes_of(pod: Pod, snapshot: Snapshot) -> Iterator[SingleNodeV
         # A CSI driver without a CSIDriver object attaches its volumes. That settles the question
         # only if CSIDriver objects were read, and the provisioner is known to be a CSI driver.
         default_applies = (
-            snapshot.read(CSIDriver) and UNKNOWN_DRIVER not in volume.metadata.annotations
+            snapshot.was_read(CSIDriver) and UNKNOWN_DRIVER not in volume.metadata.annotations
         )
         uncertain_driver = "" if driver_object or default_applies else driver
         yield SingleNodeVolume(volume.name, claim, uncertain_driver)

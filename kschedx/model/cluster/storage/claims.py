@@ -205,7 +205,7 @@ class MatchingVolumes(Record):
     """Volumes whose claimRef already points to the claim, sorted by name."""
     free: LabelIndex[StaticVolume]
     """Available volumes that match the claim, smallest first."""
-    of_class: int
+    class_volume_count: int
     """Total number of volumes in the claim's StorageClass."""
 
     def volume_for_node(
@@ -251,7 +251,7 @@ class VolumeMatcher:
         for volume in volumes:
             self._by_class[volume_class(volume)].append(volume)
 
-    def matches(self, claim: PersistentVolumeClaim) -> MatchingVolumes:
+    def matching_volumes(self, claim: PersistentVolumeClaim) -> MatchingVolumes:
         """Return the volumes that the claim could bind to.
 
         Raises SelectorError for a claim whose selector cannot be parsed.

@@ -85,7 +85,11 @@ def disabled_default_class(claim: PersistentVolumeClaim, snapshot: Snapshot) -> 
     has no empty name, if it seems to be meant for a volume made by hand, or if no default class
     works.
     """
-    if claim.uses_default_class or storage_class_name(claim) or not snapshot.read(PersistentVolume):
+    if (
+        claim.uses_default_class
+        or storage_class_name(claim)
+        or not snapshot.was_read(PersistentVolume)
+    ):
         return ""
     # The default class usually makes disks, which several nodes cannot share.
     is_shared = any(mode.endswith("Many") for mode in claim.spec.access_modes)

@@ -34,7 +34,7 @@ def is_volume_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterVie
     # A pod that is younger than the volume may have had a predecessor that wrote to it.
     if pod_created is None or volume_created is None or pod_created > volume_created:
         return False
-    if not snapshot.read(VolumeAttachment):
+    if not snapshot.was_read(VolumeAttachment):
         return False
     attachments = snapshot.all(VolumeAttachment).values()
     is_attached = any(

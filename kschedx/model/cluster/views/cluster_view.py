@@ -117,7 +117,7 @@ class ClusterView:
         return placed | self.waiting
 
     @cached_property
-    def nominated(self) -> NominatedPods:
+    def nominated_pods(self) -> NominatedPods:
         """The waiting pods that have a `nominatedNodeName`, grouped by that node."""
         return NominatedPods(self.waiting.values())
 
@@ -134,35 +134,35 @@ class ClusterView:
         return tuple([pod for node in self.nodes.values() for pod in node.pods if pod.terminating])
 
     @cached_property
-    def cordoned(self) -> tuple[str, ...]:
+    def cordoned_nodes(self) -> tuple[str, ...]:
         return tuple([name for name, node in self.nodes.items() if node.node.spec.unschedulable])
 
     @cached_property
-    def index(self) -> NodeIndex:
+    def node_index(self) -> NodeIndex:
         return NodeIndex(self.nodes.values())
 
     @cached_property
     def _shared(self) -> SharedIndexes:
         return SharedIndexes()
 
-    def grouped(
+    def group_nodes(
         self, groups_of: Callable[..., Collection[K]], *args: Hashable
     ) -> Mapping[K, AbstractSet[str]]:
         """Return the names of the nodes by group. `groups_of(*args, node)` gives a node's groups.
 
         Views that derive from each other share the index, so only changed nodes are regrouped.
         """
-        return self._shared.grouping(groups_of, *args).of(self.nodes)
+        return self._shared.grouping(groups_of, *args).keys_by_group(self.nodes)
 
     @cached_property
     def by_lowest_priority(self) -> Mapping[float, AbstractSet[str]]:
         """The names of the nodes, by the lowest priority among their pods."""
-        return self.grouped(lowest_priority)
+        return self.group_nodes(lowest_priority)
 
     def nodes_with_free(self, amounts: Mapping[str, int]) -> list[NodeView]:
         """Return the nodes that have these amounts to spare, in the order of `nodes`."""
         needs = tuple([(name, need) for name, need in amounts.items() if need > 0])
-        names = self.grouped(has_free, needs).get(True, ())  # the group of the nodes with room
+        names = self.group_nodes(has_free, needs).get(True, ())  # the group of the nodes with room
         return [self.nodes[name] for name in self.sort_node_names(names)]
 
     def group_alike_nodes(
@@ -172,7 +172,7 @@ class ClusterView:
 
         Each group is a pair of one example node and the names of all its nodes.
         """
-        groups = self.grouped(taints_and_labels, tuple(sorted(set(labels))))
+        groups = self.group_nodes(taints_and_labels, tuple(sorted(set(labels))))
         return [(self.nodes[next(iter(names))], names) for names in groups.values()]
 
     def cached_for_nodes(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
@@ -219,20 +219,22 @@ class ClusterView:
         return {}
 
     @cached_property
-    def affinity_nodes(self) -> tuple[NodeView, ...]:
+    def nodes_with_affinity_pods(self) -> tuple[NodeView, ...]:
         """The nodes that have a pod with inter-pod affinity or anti-affinity."""
         return tuple(node for node in self.nodes.values() if node.pods_with_affinity)
 
     def nodes_that_may_score(self, pod: PodView) -> Iterable[NodeView]:
         """Return, unordered, the nodes with a pod whose affinity may affect the scores of `pod`."""
-        groups = self.grouped(scoring_labels)
+        groups = self.group_nodes(scoring_labels)
         # The group None has the nodes with a term that may select a pod with any labels.
         names = (groups.get(label, ()) for label in (None, *pod.labels.items()))
         return map(self.nodes.__getitem__, set[str]().union(*names))
 
     @cached_property
     def required_anti_affinity_nodes(self) -> tuple[NodeView, ...]:
-        return tuple(node for node in self.affinity_nodes if node.pods_with_required_anti_affinity)
+        return tuple(
+            node for node in self.nodes_with_affinity_pods if node.pods_with_required_anti_affinity
+        )
 
     @cached_property
     def required_anti_affinities(self) -> frozenset[AffinityTerms]:
@@ -275,7 +277,7 @@ class ClusterView:
         """Return the bound pods of a namespace, by node name."""
         return self._by_namespace.get(namespace, {})
 
-    def select(self, namespace: str, selector: Selector) -> PodsOnNodes:
+    def select_pods(self, namespace: str, selector: Selector) -> PodsOnNodes:
         """Return the bound pods of this namespace that match the selector, by node name.
 
         Only the nodes whose pods have changed since the last such call are searched again.
@@ -294,7 +296,7 @@ class ClusterView:
     def namespaces_with_pods(self) -> Iterable[str]:
         return self._by_namespace.keys()
 
-    def waiting_partners(self, pod: PodView) -> tuple[str, ...]:
+    def pending_affinity_targets(self, pod: PodView) -> tuple[str, ...]:
         """Return the keys of the pending pods that would satisfy this pod's required pod affinity.
 
         The pod itself is left out. So are pods with the same controller, because they are pending
@@ -318,7 +320,7 @@ class ClusterView:
         namespace = self.snapshot.get(Namespace, name)
         return namespace.metadata.labels if namespace is not None else {}
 
-    def find(self, key: str) -> PodView | None:
+    def find_pod(self, key: str) -> PodView | None:
         """Return the pod with this "namespace/name", or None if it is absent or has finished.
 
         A pod that is bound to a missing node is found too.
@@ -365,7 +367,7 @@ class ClusterView:
         all_nodes = updated_mapping(self.nodes, kept, [name for name in nodes if name not in kept])
         by_namespace = update_namespace_index(self._by_namespace, self.nodes, nodes)
         new = ClusterView(self.snapshot, self.accounting, all_nodes, waiting, by_namespace)
-        self._copy_cache_to(new, ("nominated",) if waiting is self.waiting else ())
+        self._copy_cache_to(new, ("nominated_pods",) if waiting is self.waiting else ())
         return self._update_caches_of(new, nodes)
 
     def _update_caches_of(self, new: ClusterView, names: Collection[str]) -> ClusterView:
@@ -409,7 +411,7 @@ class ClusterView:
             return self
         nodes = {view.name: view for view in views}
         new = ClusterView(self.snapshot, self.accounting, nodes, self.waiting)
-        new.nominated = self.nominated
+        new.nominated_pods = self.nominated_pods
         return new
 
     def without_node(self, name: str) -> ClusterView:
@@ -435,16 +437,16 @@ class ClusterView:
         cluster = self.with_snapshot(self.snapshot.with_objects(claims)) if claims else self
         return self.view(replacement), cluster
 
-    def with_waiting(self, pod: PodView) -> ClusterView:
+    def with_pending_pod(self, pod: PodView) -> ClusterView:
         """Return a cluster view with this pending pod added.
 
         It replaces any pending pod with the same namespace and name.
         """
         new = self._replace_nodes({}, self.waiting | {pod.key: pod})
         affects_nominations = pod.pod.status.nominated_node_name or pod.key in self.waiting
-        return new if affects_nominations else self._copy_cache_to(new, ("nominated",))
+        return new if affects_nominations else self._copy_cache_to(new, ("nominated_pods",))
 
-    def without_waiting(self, name: str) -> ClusterView:
+    def without_pending_pod(self, name: str) -> ClusterView:
         """Return a cluster view without the pending pod `name`, in O(pending pods).
 
         `name` is the pod's key, or the name that was passed to `with_reservation`.
@@ -456,7 +458,7 @@ class ClusterView:
         pod = others.pop(name, None)
         new = self._replace_nodes(nodes, others)
         was_nominated = pod is not None and pod.is_nominated
-        return new if was_nominated else self._copy_cache_to(new, ("nominated",))
+        return new if was_nominated else self._copy_cache_to(new, ("nominated_pods",))
 
     def with_reservation(self, name: str, pod: PodView) -> ClusterView:
         """Return a cluster view with an additional pending pod, stored under `name`.
@@ -479,7 +481,9 @@ class ClusterView:
             by_node = self.pods_in_namespace(namespace)
             hosts += [name for name, pods in by_node.items() for pod in pods if pod.key in keys]
         nodes = {
-            name: self.nodes[name].without(pod for pod in self.nodes[name].pods if pod.key in keys)
+            name: self.nodes[name].without_pods(
+                pod for pod in self.nodes[name].pods if pod.key in keys
+            )
             for name in dict.fromkeys(hosts)
         }
         waiting = {key: view for key, view in self.waiting.items() if key not in keys}
@@ -504,7 +508,7 @@ class ClusterView:
         for pod in pods:
             name = pod.pod.spec.node_name
             if not name:
-                changed = changed.with_waiting(pod)
+                changed = changed.with_pending_pod(pod)
             elif name in changed.nodes:
                 changed = changed.with_pod_on(pod, name)
         return changed
@@ -528,7 +532,7 @@ class ClusterView:
         if snapshot is self.snapshot:
             return self
         new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
-        return self._copy_cache_to(new, (*_NODE_CACHES, "nominated"))
+        return self._copy_cache_to(new, (*_NODE_CACHES, "nominated_pods"))
 
 
 class ViewBuilder:
@@ -569,7 +573,7 @@ class ViewBuilder:
 
 
 _AFFINITY_CACHES: Final = (
-    "affinity_nodes",
+    "nodes_with_affinity_pods",
     "required_anti_affinity_nodes",
     "required_anti_affinities",
     "nodes_by_anti_affinity",

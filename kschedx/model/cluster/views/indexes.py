@@ -89,7 +89,7 @@ class SharedIndexes:
         self.grouping = lru_cache(_MAX_GROUPINGS)(_new_grouping)
         """Returns the one `Grouping` for a grouping function and its leading arguments."""
         self.selections = new_slot_cache()
-        """The last result of `ClusterView.select` for each namespace and selector."""
+        """The last result of `ClusterView.select_pods` for each namespace and selector."""
 
 
 def new_slot_cache() -> Callable[[Hashable], list[Any]]:
@@ -107,7 +107,7 @@ def _new_grouping(
     return Grouping(partial(groups_of, *args))
 
 
-# The next four functions are grouping functions for `ClusterView.grouped`. Each returns the keys of
+# The next four functions are grouping functions for `ClusterView.group_nodes`. Each returns the keys of
 # the groups that a node belongs to, which may be none, one or several.
 
 

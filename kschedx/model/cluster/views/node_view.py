@@ -2,7 +2,7 @@
 
 A `NodeView` adds to a Node what the scheduler needs to know, such as the total requests and the
 host ports of its pods. Each value is computed on first use. To simulate that a pod comes or goes,
-`with_pod` and `without` return a new view. Amounts of cpu are in millicores, and all others in
+`with_pod` and `without_pods` return a new view. Amounts of cpu are in millicores, and all others in
 whole units such as bytes.
 """
 
@@ -167,7 +167,7 @@ class NodeView:
         """Return a view of this node with one more pod."""
         return self._with_pods((*self.pods, pod), (pod,), ())
 
-    def without(self, pods: Iterable[PodView]) -> NodeView:
+    def without_pods(self, pods: Iterable[PodView]) -> NodeView:
         """Return a view of this node without these pods. Pods that are not on it are ignored."""
         keys_on_node = {pod.key for pod in self.pods}
         removed = tuple([pod for pod in pods if pod.key in keys_on_node])
@@ -185,7 +185,7 @@ class NodeView:
         """
         if priority not in self._without_lower_cache:
             lower = tuple([pod for pod in self.pods if pod.priority < priority])
-            self._without_lower_cache[priority] = self.without(lower), lower
+            self._without_lower_cache[priority] = self.without_pods(lower), lower
         return self._without_lower_cache[priority]
 
     @cached_property

@@ -31,7 +31,7 @@ class ObjectName(Record, order=True):
         return f"{self.namespace}/{self.name}" if self.namespace else self.name
 
     @property
-    def parts(self) -> tuple[str, str, str]:
+    def as_tuple(self) -> tuple[str, str, str]:
         return self.kind, self.namespace, self.name
 
     @classmethod

@@ -53,14 +53,14 @@ class Statement(Record):
     text: str
     source: Origin | None = None
     """The field that says it; null unless it is reported."""
-    is_computed: Hidden[bool] = False
+    is_from_simulation: Hidden[bool] = False
     """Whether the statement is the result of a replay or a simulation."""
 
     @published
     def kind(self) -> StatementKind:
         if self.source:
             return StatementKind.REPORTED
-        return StatementKind.REPLAYED if self.is_computed else StatementKind.DERIVED
+        return StatementKind.REPLAYED if self.is_from_simulation else StatementKind.DERIVED
 
 
 Sentence = str | Statement

@@ -1,7 +1,7 @@
 """Chooses one unit, such as Mi, for all amounts of a resource in an explanation.
 
 "It needs 2Gi, and 1946Mi are free" is hard to compare, so an answer says "2048Mi" and "1946Mi".
-`Unit.of` picks the unit for a set of amounts, and `Unit.number` formats each of them. Amounts are
+`Unit.of` picks the unit for a set of amounts, and `Unit.format_number` formats each of them. Amounts are
 integers: millicores for cpu, and bytes or items for other resources.
 """
 
@@ -125,7 +125,7 @@ class Unit(Record):
         """Return the resource's name after an amount, such as "GPU" for 1."""
         return "GPU" if self.is_gpu and value == 1 else self.noun
 
-    def number(self, value: int, *, needed: bool = False) -> str:
+    def format_number(self, value: int, *, needed: bool = False) -> str:
         """Format an amount without the resource's name, such as "1500m".
 
         A `needed` amount is rounded up and any other down, so a shortfall never disappears.
@@ -140,11 +140,13 @@ class Unit(Record):
         decimals = f".{fraction:0{self._decimals}}".rstrip("0") if fraction else ""
         return f"{whole}{decimals}{self.suffix if rounded else ''}"  # zero has no unit
 
-    def part(self, value: int) -> str:
+    def format_request_part(self, value: int) -> str:
         """Format a part of a request. A small one stays exact: "128Mi", and not "0.2Gi"."""
         is_small = self.size == _GI and value < _GI
-        return (Unit.of(self.resource, value, ()) if is_small else self).number(value, needed=True)
+        return (Unit.of(self.resource, value, ()) if is_small else self).format_number(
+            value, needed=True
+        )
 
-    def amount(self, value: int, *, needed: bool = False) -> str:
+    def format_with_noun(self, value: int, *, needed: bool = False) -> str:
         """Format an amount with the resource's name, such as "1500m cpu" or "1 GPU"."""
-        return f"{self.number(value, needed=needed)} {self.noun_for(value)}"
+        return f"{self.format_number(value, needed=needed)} {self.noun_for(value)}"

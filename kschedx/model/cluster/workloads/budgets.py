@@ -86,15 +86,15 @@ class BudgetHealth(Record):
     """The pod counts in the status of a PodDisruptionBudget."""
 
     healthy: int
-    desired: int
+    desired_healthy: int
     """Number of pods that must stay healthy."""
     expected: int
     """Total number of pods that the budget should cover, whether healthy or not."""
 
     @property
-    def allowed(self) -> int:
+    def disruptions_allowed(self) -> int:
         """The number of evictions that the budget allows, as in `status.disruptionsAllowed`."""
-        return max(self.healthy - self.desired, 0) if self.expected > 0 else 0
+        return max(self.healthy - self.desired_healthy, 0) if self.expected > 0 else 0
 
 
 def budget_health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) -> BudgetHealth:
@@ -113,7 +113,7 @@ def budget_health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) ->
 
 def never_allows_eviction(spec: PodDisruptionBudgetSpec, pods: int) -> bool:
     """Return whether a budget over this many `pods` allows no eviction even if all are healthy."""
-    return budget_health(spec, pods, pods).allowed == 0
+    return budget_health(spec, pods, pods).disruptions_allowed == 0
 
 
 def format_budget_limit(spec: PodDisruptionBudgetSpec) -> str:

@@ -45,7 +45,7 @@ class ManagedBy(Record):
     """Where to change the object, such as "change the values of Helm release loki"."""
     on_patch: str
     """The text after `where_to_change`, with its leading punctuation: what happens to a patch."""
-    reverts: bool = True
+    may_revert_patches: bool = True
     """Whether a `kubectl patch` of the object may be reverted automatically, as Flux does."""
     is_helm: bool = False
     """Whether people deploy the object with the helm command."""
@@ -65,7 +65,7 @@ _EKS_ADD_ON: Final = ManagedBy(
     "its EKS add-on",
     "change the configuration values of its EKS add-on",
     ", whose next update may undo a change by kubectl",
-    reverts=False,
+    may_revert_patches=False,
 )
 
 
@@ -87,7 +87,7 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
         return _EKS_ADD_ON
     options = ObjectOptions(snapshot, item, manifest=item)
     # An option on the object can tell the tool to ignore the object, or only to create it.
-    if tool is UNKNOWN_TOOL or options.has(*tool.ignore, tool.create_only):
+    if tool is UNKNOWN_TOOL or options.has(*tool.ignore_options, tool.create_only_option):
         return None
     rule = DRIFT_RULES[tool.code]  # how the tool treats manual changes, with the texts about it
     namespace, name = _find_application(item, tool)
@@ -98,22 +98,23 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
     # Some tools leave a field alone if their manifest does not set it.
     keeps_other_fields = rule.keeps_new_fields or (tool is FLUX and options.has(FLUX_MERGE))
     if only == "add" and keeps_other_fields:
-        return ManagedBy(source, place, ON_NEW_FIELD, reverts=False)
+        return ManagedBy(source, place, ON_NEW_FIELD, may_revert_patches=False)
     if tool is HELM:  # Helm has no controller, so a patch lasts until the next upgrade.
         # With server-side apply, a patch can make that upgrade fail. None means that it is unknown.
         server_side = field_owners(item, snapshot).server_side
         on_patch = ON_REMOVAL if only == "remove" else ON_CONFLICT[server_side]
-        return ManagedBy(source, place, on_patch, reverts=False, is_helm=True)
+        return ManagedBy(source, place, on_patch, may_revert_patches=False, is_helm=True)
     if _is_controller_down(rule, snapshot):
         on_patch = f" first. {tool.name} is down, so patch it too"
-        return ManagedBy(source, place, on_patch, reverts=False)
+        return ManagedBy(source, place, on_patch, may_revert_patches=False)
     undoes_patches = _undoes_patches(rule, namespace, name, snapshot)
     on_patch = {True: rule.undoes, False: rule.keeps, None: rule.unknown}[undoes_patches]
     return ManagedBy(
         source,
         place,
         on_patch,
-        reverts=undoes_patches is not False,  # if it is unknown, the patch may be reverted
+        may_revert_patches=undoes_patches
+        is not False,  # if it is unknown, the patch may be reverted
         keeps_other_fields=keeps_other_fields,
         is_policy_unknown=undoes_patches is None,
     )
@@ -125,10 +126,10 @@ def _find_application(item: Object, tool: DeployTool) -> tuple[str, str]:
     They are read from the labels and annotations that `tool` has set. Each is "" if unknown.
     """
     marks = {**item.metadata.labels, **item.metadata.annotations}
-    name = marks.get(tool.mark, "")
+    name = marks.get(tool.tracking_key, "")
     if tool is not ARGO_CD:
         # Flux has a label that ends with "/name", and one that ends with "/namespace".
-        namespace_key = RELEASE_NAMESPACE if tool is HELM else f"{tool.mark}space"
+        namespace_key = RELEASE_NAMESPACE if tool is HELM else f"{tool.tracking_key}space"
         return marks.get(namespace_key, ""), name
     # Before 3.0, Argo CD marked its objects with a label instead of the tracking ID.
     if not name or deploy_tool_of(item, ()) is not ARGO_CD:

@@ -26,9 +26,9 @@ def with_implied_replica_sets(snapshot: Snapshot) -> Snapshot:
     return replace(
         snapshot.with_objects(implied),
         # `with_objects` clears this flag, but these ReplicaSets stand for stored objects.
-        as_stored=snapshot.as_stored,
+        is_from_api_server=snapshot.is_from_api_server,
         # The ReplicaSets of older revisions are still unknown.
-        unread=snapshot.unread | {ReplicaSet.kind_name},
+        unreadable_kinds=snapshot.unreadable_kinds | {ReplicaSet.kind_name},
     )
 
 

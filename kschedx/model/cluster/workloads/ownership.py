@@ -109,7 +109,7 @@ def pod_owner_kind(name: str) -> type[PodOwner]:
 
 def is_custom_workload(kind: str) -> bool:
     """Return whether `kind` is a known workload kind that is a custom resource, such as Rollout."""
-    return kind in WORKLOADS_BY_NAME and BY_TYPE[WORKLOADS_BY_NAME[kind]].custom
+    return kind in WORKLOADS_BY_NAME and BY_TYPE[WORKLOADS_BY_NAME[kind]].is_custom
 
 
 def workload_named_by_label(item: Object, snapshot: Snapshot) -> Templated | None:
@@ -299,7 +299,9 @@ def unread_workloads(snapshot: Snapshot) -> set[Owner]:
 
     A workload counts only if the snapshot has no object of its kind at all.
     """
-    absent_kinds = [kind for kind in ROLLED_OUT if BY_TYPE[kind].custom and not snapshot.all(kind)]
+    absent_kinds = [
+        kind for kind in ROLLED_OUT if BY_TYPE[kind].is_custom and not snapshot.all(kind)
+    ]
     kind_names = {kind.kind_name for kind in absent_kinds}
     workloads = {owner for owner in pods_by_owner(snapshot) if owner and owner.kind in kind_names}
     for kind in absent_kinds:
@@ -323,7 +325,7 @@ def unread_owner(item: Object, snapshot: Snapshot) -> Owner | None:
         name = item.metadata.labels.get(kind.name_label, "")
         if name and item.metadata.controller:
             candidates.add(Owner(kind.kind_name, identity.namespace, name))
-    if type(item) in ROLLED_OUT and BY_TYPE[type(item)].custom:
+    if type(item) in ROLLED_OUT and BY_TYPE[type(item)].is_custom:
         candidates.add(identity)
     elif isinstance(item, Workload) and item.uses_replica_sets and not item.replicas:
         candidates |= _rollouts_with_template_labels(item, snapshot)
@@ -421,7 +423,7 @@ def users_of_template(item: Workload, snapshot: Snapshot) -> list[Rollable]:
     """Return the workloads that borrow the pod template of `item`, such as Argo Rollouts."""
     users: list[Rollable] = []
     for kind in ROLLED_OUT:
-        if BY_TYPE[kind].custom:
+        if BY_TYPE[kind].is_custom:
             workloads = snapshot.all(kind).values()
             users += [user for user in workloads if template_source_of(user) == Owner.of(item)]
     return users

@@ -178,15 +178,17 @@ def _current_causes(
     for cause in by_message.values():
         # A recorded refusal stays if it is unknown (None) whether it still applies.
         if (
-            cause.report is None
-            or refusal_still_applies(cause.report, item.namespace, snapshot) is not False
+            cause.reported_message is None
+            or refusal_still_applies(cause.reported_message, item.namespace, snapshot) is not False
         ):
             remaining.append(cause)
         else:
-            refusal = refusal_in(cause.report)
+            refusal = refusal_in(cause.reported_message)
             message = f"its controller reported that {refusal.message}, which is no longer so"
             ended.append(NotCreated(REFUSAL_ENDED, message))
-    is_refused = any(cause.report or isinstance(cause, CreationRefusal) for cause in remaining)
+    is_refused = any(
+        cause.reported_message or isinstance(cause, CreationRefusal) for cause in remaining
+    )
     if ended and not is_refused:
         remaining.append(ended[0])
     return tuple(remaining)
@@ -194,8 +196,10 @@ def _current_causes(
 
 def _remark_on_desired_pods(snapshot: Snapshot, workload: Workload) -> str:
     """Return a clause that explains a surprising number of desired pods; usually empty."""
-    if workload.update_state:  # an Argo Rollout's unfinished update, such as "has been aborted"
-        return f"its update {workload.update_state}"
+    if (
+        workload.unfinished_update_text
+    ):  # an Argo Rollout's unfinished update, such as "has been aborted"
+        return f"its update {workload.unfinished_update_text}"
     # A Deployment without replicas may only hold the template for an Argo Rollout.
     users = [] if workload.replicas else users_of_template(workload, snapshot)
     names = join_names([f"{user.kind} {user.name}" for user in users])
@@ -212,7 +216,7 @@ def troubled_workloads(
     The run time is O(pods + workloads).
     """
     by_owner = pods_by_owner(snapshot)
-    if snapshot.read(Pod):
+    if snapshot.was_read(Pod):
         candidates = _troubled_candidates(snapshot, namespace, selector, by_owner)
     else:  # only a controller's report shows that pods are missing
         candidates = {
@@ -333,9 +337,13 @@ def _reasons_not_created(
         *next_quota_refusals(workload, pods, admission),
     )
     # With incomplete input the replay may be wrong, so it must agree with the controller's message.
-    reports = [failure.report for failure in recorded if failure.report and failure.report.text]
+    reports = [
+        failure.reported_message
+        for failure in recorded
+        if failure.reported_message and failure.reported_message.text
+    ]
     has_all_fields = not snapshot.unknown_fields_of(workload)
-    is_input_complete = has_all_fields and snapshot.read(LimitRange, workload.namespace)
+    is_input_complete = has_all_fields and snapshot.was_read(LimitRange, workload.namespace)
     if reports and not is_input_complete:
         replayed = tuple(
             refusal
@@ -368,7 +376,7 @@ def _is_credible(replayed: NotCreated, report: ReportedMessage, *, has_all_field
         return True
     # A LimitRange that was not read may fill in the requests that a quota demands. So the two must
     # agree on whether the pod omits an amount, or needs too much.
-    omits_amount = not replayed.need
+    omits_amount = not replayed.requested_amount
     return omits_amount == quota_demands_amounts(report)
 
 

@@ -25,7 +25,7 @@ def pods_stopped_with(keys: Iterable[str], snapshot: Snapshot) -> dict[str, bool
         if pod.terminating:
             continue
         for group in RESTART_GROUPS:
-            if any(label not in pod.labels for label in group.labels):
+            if any(label not in pod.labels for label in group.shared_label_keys):
                 continue
             members = _members_of(group, pod, pods.values())
             is_certain = _restart_certainty(group, pod, members, snapshot)
@@ -38,7 +38,7 @@ def pods_stopped_with(keys: Iterable[str], snapshot: Snapshot) -> dict[str, bool
 
 def _members_of(group: RestartGroup, pod: Pod, all_pods: Iterable[Pod]) -> list[Pod]:
     """Return the pods in the same group as `pod` that have not ended and are not being deleted."""
-    group_labels = {label: pod.labels[label] for label in group.labels}.items()
+    group_labels = {label: pod.labels[label] for label in group.shared_label_keys}.items()
     return [
         other
         for other in all_pods
@@ -54,7 +54,7 @@ def _restart_certainty(
 
     True means certainly, False means possibly, and None means that the group does not restart.
     """
-    if group.leader is None or group.leader in pod.labels.items():
+    if group.leader_label is None or group.leader_label in pod.labels.items():
         return group.certain
     if group is not LEADER_AND_WORKERS:
         return None

@@ -154,7 +154,7 @@ class TemplateFacts(Struct, frozen=True):
 
 def template_facts(workload: Workload, snapshot: Snapshot) -> TemplateFacts:
     """Return a workload's facts, from its full manifest or else from the saved annotation."""
-    original = snapshot.original(workload)
+    original = snapshot.original_document(workload)
     if original is None and (saved := decode_annotation(workload, TEMPLATE_FACTS, TemplateFacts)):
         return saved
     fields = _flatten_template(value_at(original, "spec.template"))
@@ -191,8 +191,8 @@ def changes_since(
     saved comparison, or else covers only the fields that kschedx reads.
     """
     template_path = "spec.template" if workload.uses_replica_sets else "data.spec.template"
-    before = value_at(snapshot.original(revision), template_path)
-    after = value_at(snapshot.original(workload), "spec.template")
+    before = value_at(snapshot.original_document(revision), template_path)
+    after = value_at(snapshot.original_document(workload), "spec.template")
     if before and after:
         return compare_templates(before, after)
     # The annotation stands in for a missing manifest. It compares only with the previous revision.

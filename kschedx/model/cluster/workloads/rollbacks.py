@@ -131,7 +131,7 @@ def has_saved_fields_of(workload: Rollable, revision: Revision, snapshot: Snapsh
         return False
     if workload.group_size != earlier.group_size:
         return False
-    trim = apply_older_allow_list if snapshot.lacks_switches else apply_allow_list
+    trim = apply_older_allow_list if snapshot.lacks_injector_annotations else apply_allow_list
     quantity = to_nano if workload.compares_amounts else canonical_quantity
     return not any(
         changed_fields(_comparable(trim(old)), _comparable(trim(new)), quantity)
@@ -159,7 +159,7 @@ def _images(workload: Workload) -> list[list[str]]:
 
 def digest_of_revision(revision: Revision, workload: Rollable, snapshot: Snapshot) -> str | None:
     """Return the digest of the revision's unsaved fields; None if the input does not show it."""
-    original = snapshot.original(revision)
+    original = snapshot.original_document(revision)
     if original is None:
         return revision.metadata.annotations.get(UNSAVED_FIELDS_ANNOTATION)
     own_annotations = workload.with_templates_in(revision).template.metadata.annotations

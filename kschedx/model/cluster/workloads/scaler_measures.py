@@ -48,7 +48,7 @@ class Measure(Struct, frozen=True):
     """The container that is measured; empty if the metric is not about a single container."""
 
     @property
-    def load(self) -> float | None:
+    def ratio_to_target(self) -> float | None:
         """The current value as a multiple of the target; None if that is not known."""
         if not (
             is_quantity(self.current) and is_quantity(self.target) and to_milli(self.target) > 0
@@ -62,7 +62,7 @@ class Measure(Struct, frozen=True):
         name = f"{self.name} of container {self.container}" if self.container else self.name
         percent = "%" if self.field == _UTILIZATION else ""
         basis = {_UTILIZATION: " of the request", _AVERAGE: " per pod"}.get(self.field, "")
-        if self.load is None:
+        if self.ratio_to_target is None:
             return f"its target for {name} is {self.target}{percent}{basis}"
         current = f"{self.current}{percent}{basis}"
         return f"{name} is at {current}, and the target is {self.target}{percent}"
@@ -80,7 +80,7 @@ def scaler_status_of(scaler: HorizontalPodAutoscaler, snapshot: Snapshot) -> Sca
     """Return the autoscaler's status. An older or redacted snapshot has only the targets."""
     if saved := decode_annotation(scaler, SCALER_STATUS, ScalerStatus):
         return saved
-    manifest = snapshot.original(scaler)
+    manifest = snapshot.original_document(scaler)
     measures = tuple(_measures_in(manifest)) or tuple(_stored_targets(scaler))
     return ScalerStatus(measures, _as_text(value_at(manifest, "status.lastScaleTime")))
 
@@ -94,12 +94,12 @@ def deciding_measure(
     """
     measures = []
     for measure in scaler_status_of(scaler, snapshot).measures:
-        is_computable = measure.field == _UTILIZATION and measure.load is None
+        is_computable = measure.field == _UTILIZATION and measure.ratio_to_target is None
         if is_computable and (percent := _utilization(measure, workload, snapshot)) is not None:
             measures.append(replace(measure, current=str(percent)))
         else:
             measures.append(measure)
-    return max(measures, key=lambda measure: measure.load or 0, default=None)
+    return max(measures, key=lambda measure: measure.ratio_to_target or 0, default=None)
 
 
 def _measures_in(manifest: Any) -> Iterator[Measure]:
@@ -159,7 +159,7 @@ def _as_text(value: Any) -> str:
 def _utilization(measure: Measure, workload: Workload, snapshot: Snapshot) -> int | None:
     """Return what the Ready pods use of their requests, in percent; None if that is not known."""
     used = requested = 0
-    for pod in pods_of(snapshot.as_read or snapshot, workload):
+    for pod in pods_of(snapshot.before_changes or snapshot, workload):
         use = use_of(pod, measure.name, snapshot, measure.container)
         if use is None or not pod.ready or pod.terminating:
             continue

@@ -45,7 +45,7 @@ class PlacementRule(NamedTuple):
         return self.kind, self.key
 
     @property
-    def words(self) -> str:
+    def description(self) -> str:
         """The rule in words, such as "host port 80" or "schedulerName volcano"."""
         name = self.kind.value.format(self.key)
         return f"{name} {self.value}" if self.kind in _NAME_RULE_FIELDS else name
@@ -54,13 +54,13 @@ class PlacementRule(NamedTuple):
 class TemplateDifferences(Record):
     """The rules that only a pod has, and those that only its template has."""
 
-    added: tuple[PlacementRule, ...] = ()
+    added_rules: tuple[PlacementRule, ...] = ()
     """The rules that the pod has, and that its template lacks."""
     removed: tuple[PlacementRule, ...] = ()
     """The template's tolerations and names of classes or schedulers that the pod lacks."""
     template_may_be_newer: bool = False
     """Whether the template may have changed since the pod was created."""
-    generated: Mapping[PlacementRule, str] = field(default_factory=dict)
+    controller_rule_reasons: Mapping[PlacementRule, str] = field(default_factory=dict)
     """The added rules that the workload's controller makes, each with a sentence on why."""
     not_in_resource: Mapping[PlacementRule, str] = field(default_factory=dict)
     """The added rules that an operator's custom resource lacks, each with the resource's name."""
@@ -109,7 +109,7 @@ class TemplateDifferences(Record):
 
         `before` and `after` are the pod without and with the edit. Added tolerations do not count.
         """
-        added = (rule for rule in self.added if rule.kind is not RuleKind.TOLERATION)
+        added = (rule for rule in self.added_rules if rule.kind is not RuleKind.TOLERATION)
         differing = {rule.kind_and_key for rule in (*added, *self.removed)}
         if not differing:
             return False

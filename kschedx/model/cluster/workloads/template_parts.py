@@ -67,14 +67,14 @@ class TemplatePart(Record):
 class TemplateChange(Record, dict=True):
     """The pod template of a workload before and after a change, as plain values."""
 
-    item: Workload
+    workload: Workload
     """The workload after the change."""
     before: Value = field(default_factory=dict)
     after: Value = field(default_factory=dict)
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
-        return f"TemplateChange({self.item.name})"
+        return f"TemplateChange({self.workload.name})"
 
     @classmethod
     def of_values(cls, item: Workload, before: Any, after: Any) -> Self | None:
@@ -185,13 +185,13 @@ class TemplateChange(Record, dict=True):
                         values = with_field(values, path, [*others, *old] or None)
         return values
 
-    def item_without(self, parts: Sequence[TemplatePart]) -> Workload:
+    def workload_without(self, parts: Sequence[TemplatePart]) -> Workload:
         """Return the workload as it would be without these parts of the change."""
         if not parts:
-            return self.item
+            return self.workload
         values = self.values_without(parts)
         template = without_hash(convert(values, PodTemplate))
-        item = self.item.with_template(template)
+        item = self.workload.with_template(template)
         if self.has_all_fields:
             return with_unread_fields(item, {"spec": {"template": values}})
         unread = {ACCOUNT_ANNOTATION: field_at(values, ("spec", _ACCOUNT_FIELDS[0]))}
@@ -202,7 +202,7 @@ class TemplateChange(Record, dict=True):
 
 def _has_one_template(item: Workload) -> bool:
     """Return whether all pods come from one template, unlike those of many an operator."""
-    return len(item.templates) == 1 and not (item.members or item.named_pods)
+    return len(item.templates) == 1 and not (item.direct_pod_owners or item.named_pods)
 
 
 def _items_at(values: Value, path: Path) -> list[Value]:

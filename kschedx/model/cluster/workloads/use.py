@@ -61,7 +61,7 @@ def use_of(pod: Pod, resource: str, snapshot: Snapshot, container: str = "") -> 
 
 def have_metrics_failed(snapshot: Snapshot) -> bool:
     """Return whether reading PodMetrics has failed, and no input file provides them instead."""
-    return PodMetrics.kind_name in snapshot.unread and not snapshot.all(PodMetrics)
+    return PodMetrics.kind_name in snapshot.unreadable_kinds and not snapshot.all(PodMetrics)
 
 
 def running_replicas(pod: Pod, snapshot: Snapshot) -> list[Pod]:
@@ -80,7 +80,7 @@ def running_replicas(pod: Pod, snapshot: Snapshot) -> list[Pod]:
 def _real_replicas(pod: Pod, snapshot: Snapshot) -> Sequence[Pod]:
     """Return the real pods of `pod`'s workload; only the pod itself if no workload is known."""
     workload = template_owner(pod, snapshot)
-    real_cluster = snapshot.as_read or snapshot
+    real_cluster = snapshot.before_changes or snapshot
     if workload is None:
         real_pod = real_cluster.get(Pod, pod.key)
         return [real_pod] if real_pod else []
@@ -106,7 +106,7 @@ class ContainerUse(Record):
     """The highest use in any of the running pods."""
     measured_pods: int
     """The number of pods that have metrics and are past their warm-up: see `is_past_warm_up`."""
-    running: int
+    running_pod_count: int
     """The number of the workload's pods that have a node."""
     recommended: int
     """The most that a VPA thinks the container needs; 0 if there is no recommendation."""
@@ -149,7 +149,7 @@ class ContainerUse(Record):
         return cls(highest, measured_pods, len(running), recommended, bounding_vpa, is_autoscaled)
 
     @property
-    def least_request(self) -> int:
+    def lowest_safe_request(self) -> int:
         """The lowest request that leaves headroom above the use, and meets the recommendation."""
         return max(HEADROOM * self.highest, self.recommended)
 

@@ -37,7 +37,7 @@ def controller_of(item: Object) -> str:
     if isinstance(item, OtherObject):
         return item.identity[0]
     kind = BY_TYPE[type(item)]
-    return kind.groups[0] if kind.custom else CONTROLLER_MANAGER
+    return kind.groups[0] if kind.is_custom else CONTROLLER_MANAGER
 
 
 def has_unseen_change(item: Object) -> bool:
@@ -69,9 +69,9 @@ def _was_never_seen(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bo
     if item.observed_generation or pods or item.conditions or revisions_of(item, snapshot):
         return False
     if item.runs_to_completion:
-        original = snapshot.original(item)
+        original = snapshot.original_document(item)
         # A saved Job has no startTime, so only its events show that it was seen and refused.
-        can_tell = original is not None or snapshot.read(Event, item.namespace)
+        can_tell = original is not None or snapshot.was_read(Event, item.namespace)
         has_blank_status = not any(item.run_counts) and not value_at(original, "status.startTime")
         return can_tell and has_blank_status and bool(item.replicas)
     if item.one_per_node:  # older snapshots lack a DaemonSet's observedGeneration
@@ -129,7 +129,7 @@ def idle_seconds(item: Object, pods: Iterable[Pod], cluster: ClusterView) -> int
     )
     item_times = (item.metadata.creation_timestamp, changed_at(item, cluster.snapshot))
     latest = max(filter(None, (*item_times, *pod_times)), default="")
-    return age_of(latest, cluster.calendar) if cluster.calendar.known else None
+    return age_of(latest, cluster.calendar) if cluster.calendar.has_known_start else None
 
 
 def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str:
@@ -139,7 +139,7 @@ def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> s
     is_job = isinstance(item, PodOwner) and item.runs_to_completion
     if is_job and any(pod.status.phase == FAILED for pod in pods):
         return "a pod has failed, and a Job pauses before its next attempt"
-    if not snapshot.read(Pod, item.namespace):
+    if not snapshot.was_read(Pod, item.namespace):
         return "they are not among the objects that were read"
     if added_manifest_file(item, pods, snapshot):
         return "it is only a manifest, whose pods were not simulated"
@@ -150,8 +150,10 @@ def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> s
 
 def _is_manifest(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
     """Return whether `item` is a workload from a file that was never applied to a cluster."""
-    # `as_stored` means that all objects come straight from an API server.
-    return isinstance(item, Workload) and not (item.metadata.uid or pods or snapshot.as_stored)
+    # `is_from_api_server` means that all objects come straight from an API server.
+    return isinstance(item, Workload) and not (
+        item.metadata.uid or pods or snapshot.is_from_api_server
+    )
 
 
 def added_manifest_file(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str:

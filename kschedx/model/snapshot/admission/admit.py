@@ -71,15 +71,15 @@ def with_admission(snapshot: Snapshot, server: Release) -> Snapshot:
 
     def admit(item: Object) -> Object:
         if isinstance(item, Pod):
-            pod, pod_notes = admission.pod(item)
+            pod, pod_notes = admission.admit_pod(item)
             notes.update(dict.fromkeys(pod_notes))
             return pod
         if isinstance(item, Node):
             return with_condition_taints(item)
-        return admission.claim(item) if isinstance(item, PersistentVolumeClaim) else item
+        return admission.admit_claim(item) if isinstance(item, PersistentVolumeClaim) else item
 
     for kind in (Pod, Node, PersistentVolumeClaim):
-        if admitted := {key: admit(item) for key, item in snapshot.never_created(kind).items()}:
+        if admitted := {key: admit(item) for key, item in snapshot.unstored_objects(kind).items()}:
             objects[kind] = {**snapshot.all(kind), **admitted}
     return replace(snapshot, objects=objects, notes=tuple(notes))
 
@@ -88,10 +88,10 @@ class Admission(Record, dict=True):
     """The admission plugins of an API server that holds the objects of a snapshot."""
 
     snapshot: Snapshot
-    server: Release
+    release: Release
     """The Kubernetes release of the server, which decides the feature gates."""
 
-    def pod(self, pod: Pod) -> tuple[Pod, tuple[str, ...]]:
+    def admit_pod(self, pod: Pod) -> tuple[Pod, tuple[str, ...]]:
         """Return a new pod as an API server would store it, and notes about any problems."""
         notes: list[str] = []
         pod = self._with_default_resources(pod)
@@ -99,17 +99,17 @@ class Admission(Record, dict=True):
         tolerations = (*pod.spec.tolerations, *_default_tolerations(pod.spec.tolerations))
         pod = pod.with_spec(tolerations=tolerations)
         pod = self._with_runtime_class(pod, notes.append)
-        pod = with_label_keys(pod, self.server)
-        enabled = self.server.enabled
+        pod = with_label_keys(pod, self.release)
+        enabled = self.release.enabled
         # With the second gate, pod-level requests get their defaults after admission, not before.
         if enabled("PodLevelResources") and enabled("PodLevelResourcesFixDefaulting"):
             pod = with_pod_level_requests(pod, without_limits=True)
         if not pod.status.phase:
             pod = replace(pod, status=replace(pod.status, phase="Pending"))
-        pod = pod_defaults(pod, self.server)  # again, as for every stored pod that is read
+        pod = pod_defaults(pod, self.release)  # again, as for every stored pod that is read
         return pod, tuple(f"Pod {pod.key}: {note}" for note in notes)
 
-    def claim(self, claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
+    def admit_claim(self, claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
         """Return a new claim with the default StorageClass filled in, if it sets no class."""
         if not claim.uses_default_class or not self._default_class:
             return claim
@@ -173,7 +173,9 @@ class Admission(Record, dict=True):
         elif not name or name in SYSTEM_PRIORITIES:  # no class, or one that every cluster has
             value = SYSTEM_PRIORITIES.get(name, 0)
             policy = "PreemptLowerPriority"
-        elif self.snapshot.read(PriorityClass):  # the kind was read, so the class is really absent
+        elif self.snapshot.was_read(
+            PriorityClass
+        ):  # the kind was read, so the class is really absent
             note(f"an API server would reject it: PriorityClass {name} does not exist")
             return pod
         else:
@@ -200,7 +202,9 @@ class Admission(Record, dict=True):
             return pod
         runtime = self.snapshot.get(RuntimeClass, name)
         if runtime is None:
-            if self.snapshot.read(RuntimeClass):  # the kind was read, so the class is really absent
+            if self.snapshot.was_read(
+                RuntimeClass
+            ):  # the kind was read, so the class is really absent
                 note(f"an API server would reject it: RuntimeClass {name} does not exist")
             else:
                 note(f"its overhead is unknown: the files do not contain RuntimeClass {name}")

@@ -77,7 +77,7 @@ def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
     for kind, items in snapshot.objects.items():
         rule = _RULES.get(kind)
         # Pods that come straight from an API server have their defaults already.
-        if rule is None or (kind is Pod and snapshot.as_stored):
+        if rule is None or (kind is Pod and snapshot.is_from_api_server):
             continue
         changed: dict[str, Object] = {}
         for key, item in items.items():

@@ -7,7 +7,7 @@ annotations and managedFields. A file from `kschedx snapshot` has the single ann
 
 Throughout, `item` is a typed object, which has only the fields that kschedx reads, and `original`
 is the same object as plain JSON values with all its fields, or None if those are not known. A tool
-that `keeps_releases`, such as Helm, stores its previous manifests itself, and so does not use
+that `remembers_releases`, such as Helm, stores its previous manifests itself, and so does not use
 kubectl's last-applied annotation.
 """
 
@@ -88,7 +88,7 @@ class _ManagerEntry(Struct, frozen=True):
 
 def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
     """Return the owners of the object's fields, as far as the snapshot shows them."""
-    return field_owners_in(item, snapshot.original(item))
+    return field_owners_in(item, snapshot.original_document(item))
 
 
 def deployer_of(item: Object, snapshot: Snapshot) -> FieldOwners:
@@ -96,7 +96,7 @@ def deployer_of(item: Object, snapshot: Snapshot) -> FieldOwners:
 
     This is cheaper than `field_owners`, because it does not work out who owns which field.
     """
-    return _detect_deploy_tool(item, snapshot.original(item))
+    return _detect_deploy_tool(item, snapshot.original_document(item))
 
 
 def _detect_deploy_tool(item: Object, original: dict[str, Any] | None) -> FieldOwners:
@@ -133,8 +133,8 @@ def field_owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwner
         return owners  # The snapshot file has the complete answer.
     tool = owners.deploy_tool
     entries = [(entry, spec) for entry in _entries(original or {}) if (spec := entry.spec)]
-    tool_entries = [(entry, spec) for entry, spec in entries if entry.manager == tool.manager]
-    is_client_side = not (tool.keeps_releases or _kubectl_went_server_side(entries))
+    tool_entries = [(entry, spec) for entry, spec in entries if entry.manager == tool.field_manager]
+    is_client_side = not (tool.remembers_releases or _kubectl_went_server_side(entries))
     last_applied = _last_applied_fields(item) if is_client_side else None
 
     # Other managers apply server-side too, but only a few fields. So their entries are considered
@@ -147,11 +147,11 @@ def field_owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwner
     # A server-side apply takes over the fields in the last-applied annotation without a conflict,
     # so the client-side manager does not count as another owner.
     rivals = entries
-    if not tool.keeps_releases and LAST_APPLIED in item.metadata.annotations:
+    if not tool.remembers_releases and LAST_APPLIED in item.metadata.annotations:
         rivals = [(entry, spec) for entry, spec in entries if entry.manager != CLIENT_SIDE_MANAGER]
 
     # An old server-side entry does not count if a tool such as Helm has written client-side since.
-    if applies and not (tool.keeps_releases and _last_write_was_update(original, tool)):
+    if applies and not (tool.remembers_releases and _last_write_was_update(original, tool)):
         # Of several applies, prefer the one that owns the selector.
         main_entry, owned = max(applies, key=lambda pair: "f:selector" in pair[1])
         others = union(spec for entry, spec in rivals if entry is not main_entry)
@@ -160,9 +160,9 @@ def field_owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwner
         # The manager that writes the annotation has the selector, which cannot change.
         others = union(spec for _, spec in rivals if "f:selector" not in spec)
         return replace(owners, server_side=False, own=last_applied, others=others)
-    if tool_entries and tool.keeps_releases:
+    if tool_entries and tool.remembers_releases:
         owned = union(spec for _, spec in tool_entries)
-        others = union(spec for entry, spec in entries if entry.manager != tool.manager)
+        others = union(spec for entry, spec in entries if entry.manager != tool.field_manager)
         return replace(owners, server_side=False, own=owned, with_defaults=True, others=others)
     return owners
 
@@ -202,7 +202,9 @@ def _last_write_was_update(original: dict[str, Any] | None, tool: DeployTool) ->
     Helm repeats the method of its last write. The times must be compared, because the entry of an
     earlier server-side apply stays beside the entry of the update.
     """
-    tool_entries = (entry for entry in _entries(original or {}) if entry.manager == tool.manager)
+    tool_entries = (
+        entry for entry in _entries(original or {}) if entry.manager == tool.field_manager
+    )
     writes = ((entry.time or "", entry.operation) for entry in tool_entries)
     _, last_operation = max(writes, default=("", ""))
     return last_operation == "Update"
@@ -229,7 +231,7 @@ def _last_applied_fields(item: Object) -> Fields | None:
         schema = schema_of(kind.api_version, kind.kind)
     else:
         schema = schema_of(str(manifest.get("apiVersion")), str(manifest.get("kind")))
-    return union([fields_of(manifest.get("spec"), schema.of("spec"))])
+    return union([fields_of(manifest.get("spec"), schema.field_schema("spec"))])
 
 
 def saved_owners(item: Object) -> FieldOwners:

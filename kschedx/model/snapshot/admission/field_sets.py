@@ -32,7 +32,10 @@ def merge_key_values(item: Any, names: Iterable[str]) -> tuple[str, ...]:
 def fields_of(value: Any, schema: Schema) -> Fields:
     """Return the set of all field paths in a value."""
     if isinstance(value, dict):
-        return {f"f:{name}": fields_of(child, schema.of(name)) for name, child in value.items()}
+        return {
+            f"f:{name}": fields_of(child, schema.field_schema(name))
+            for name, child in value.items()
+        }
     # A scalar, and a list without merge keys, is owned as a whole and has no paths inside.
     if not isinstance(value, list) or not schema.keys:
         return {}
@@ -40,7 +43,10 @@ def fields_of(value: Any, schema: Schema) -> Fields:
     for item in value:
         if isinstance(item, dict):
             merge_keys = dict(zip(schema.keys, merge_key_values(item, schema.keys), strict=True))
-            fields[_format_item_key(merge_keys)] = {ITSELF: {}, **fields_of(item, schema.item)}
+            fields[_format_item_key(merge_keys)] = {
+                ITSELF: {},
+                **fields_of(item, schema.item_schema),
+            }
     return fields
 
 
@@ -84,7 +90,7 @@ def covers_path(fields: Fields, path: Iterable[str], schema: Schema) -> bool:
         if key not in fields:
             return False
         fields = fields[key]
-        schema = schema.item if is_item else schema.of(step)
+        schema = schema.item_schema if is_item else schema.field_schema(step)
     return True
 
 

@@ -20,7 +20,7 @@ class ObjectOptions(Record):
     """The object in the cluster; None if the snapshot does not have it."""
     manifest: Object | None = None
     """The manifest that is about to be applied, if there is one."""
-    last: Object | None = None
+    last_applied: Object | None = None
     """The manifest that was applied last. It is used if the snapshot does not show an option."""
 
     def has(self, *options: ToolOption | None) -> bool:
@@ -40,10 +40,10 @@ class ObjectOptions(Record):
 
         For example, `Prune=true` on the object overrides `Prune=false` on its Application.
         """
-        prefix = option.word.partition("=")[0] + "="
-        for item in filter(None, (self.stored, self.last)):
-            for word in option.words(item.metadata):
-                other = replace(option, word=word)
+        prefix = option.enabling_value.partition("=")[0] + "="
+        for item in filter(None, (self.stored, self.last_applied)):
+            for word in option.values_in(item.metadata):
+                other = replace(option, enabling_value=word)
                 if word.startswith(prefix) and other != option and _has_own_option(item, other):
                     return True
         return False
@@ -51,7 +51,7 @@ class ObjectOptions(Record):
     def is_on_live_object(self, option: ToolOption) -> bool:
         """Return whether the object in the cluster has an option."""
         stored = self.stored
-        last = self.last
+        last = self.last_applied
         if stored is None:
             return _has_own_option(last, option)
         if _has_own_option(stored, option):
@@ -71,14 +71,14 @@ class ObjectOptions(Record):
         if option.key in stored.metadata.labels:
             return False
         tool = saved.deploy_tool
-        if option == tool.prune_last:
+        if option == tool.prune_last_option:
             return saved.pruned_last
-        prevents_pruning = str(option) in map(str, tool.keep)
-        return saved.kept and prevents_pruning and option not in tool.ignore
+        prevents_pruning = str(option) in map(str, tool.keep_options)
+        return saved.kept and prevents_pruning and option not in tool.ignore_options
 
 
 def _has_option(item: Object | None, option: ToolOption) -> bool:
-    return item is not None and option.is_in(item.metadata)
+    return item is not None and option.is_enabled_in(item.metadata)
 
 
 def _has_own_option(item: Object | None, option: ToolOption) -> bool:

@@ -344,7 +344,7 @@ def traits_of(item: Object, snapshot: Snapshot) -> Traits | None:
     """Return the traits of the pods that an object creates; None if they are not known."""
     annotation = item.metadata.annotations.get(TRAITS_ANNOTATION)
     if annotation is None:
-        return traits_in(item, snapshot.original(item))
+        return traits_in(item, snapshot.original_document(item))
     # The annotation looks like "host-namespace=,privileged=/containers/0".
     pairs = re.findall(r"([\w-]+)=(/(?:initC|c)ontainers/\d{1,4}|)(?:,|$)", annotation)
     return frozenset((code, place) for code, place in pairs if code in _RULE_CODES)

@@ -152,4 +152,4 @@ def requirements_of(item: Object, snapshot: Snapshot) -> tuple[RequiredObject, .
     """Return what the pods of an object require; None if that is not known."""
     if REQUIRES_ANNOTATION in item.metadata.annotations:
         return decode_annotation(item, REQUIRES_ANNOTATION, tuple[RequiredObject, ...])
-    return requirements_in(item, snapshot.original(item))
+    return requirements_in(item, snapshot.original_document(item))

@@ -149,4 +149,4 @@ def start_settings_of(item: Object, snapshot: Snapshot) -> StartSettings | None:
     """Return the start settings of the pods that an object creates; None if they are not known."""
     if START_ANNOTATION in item.metadata.annotations:
         return decode_annotation(item, START_ANNOTATION, StartSettings)
-    return start_settings_in(item, snapshot.original(item))
+    return start_settings_in(item, snapshot.original_document(item))

@@ -142,8 +142,10 @@ def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
     `is_draft`, the template is also marked with `DRAFT_ANNOTATION`. A workload that does not make
     all its pods from one template is returned unchanged.
     """
-    # Only an operator's workload has `members` (its StatefulSets, say) or `named_pods`.
-    if isinstance(item, Workload) and (len(item.templates) != 1 or item.members or item.named_pods):
+    # Only an operator's workload has `direct_pod_owners` (its StatefulSets, say) or `named_pods`.
+    if isinstance(item, Workload) and (
+        len(item.templates) != 1 or item.direct_pod_owners or item.named_pods
+    ):
         return item
     annotations = {
         START_ANNOTATION: start_settings_of(item, cluster),
@@ -284,7 +286,7 @@ def with_saved_unread_fields(stored: T, item: Object, source: Snapshot) -> T:
 def service_account_of(item: Object, snapshot: Snapshot) -> str | None:
     """Return the ServiceAccount of the pods that an object creates; None if it is not known."""
     return item.metadata.annotations.get(ACCOUNT_ANNOTATION) or service_account_in(
-        item, snapshot.original(item)
+        item, snapshot.original_document(item)
     )
 
 

@@ -32,7 +32,7 @@ def render_card(card: Card, *, level: int = 1, excerpt: str = "", source: str = 
     `excerpt` is content to insert between the verdict and the rows. `source` names the input for
     the footer, such as "context prod".
     """
-    entries = _entries(card.entries, card.more_entries)
+    entries = _entries(card.entries, card.omitted_entries_text)
     also_reported = tag("ul", *(tag("li", text) for text in card.also_reported))
     return tag(
         "article",
@@ -40,7 +40,7 @@ def render_card(card: Card, *, level: int = 1, excerpt: str = "", source: str = 
         excerpt,
         _victims(card.victims),
         render_rows(card.rows),
-        _table(card.table),
+        _table(card.effect_table),
         # Entries with a heading are a side matter, and follow the fixes instead.
         "" if card.entries_heading else entries,
         _timeline(card.timeline),
@@ -123,7 +123,11 @@ def _table(table: EffectTable) -> Markup:
         classes = _classes("waits" if line.is_serious else "", is_detail=line.is_detail)
         rows.append(tag("tr", *cells, class_=classes))
     # `rest` sums up the workloads that only the details list.
-    summary = tag("p", " ".join(table.rest), class_=_SHORT_CLASS) if table.rest else ""
+    summary = (
+        tag("p", " ".join(table.hidden_line_summaries), class_=_SHORT_CLASS)
+        if table.hidden_line_summaries
+        else ""
+    )
     element = tag("table", tag("thead", head), tag("tbody", *rows))
     return tag("div", element, summary, class_=_classes("effects wide", is_detail=table.is_detail))
 
@@ -140,7 +144,9 @@ def _victims(table: VictimTable) -> Markup:
     return tag(
         "div",
         tag("table", tag("thead", head), tag("tbody", *rows)),
-        tag("p", table.rest, class_=_SHORT_CLASS) if table.rest else "",
+        tag("p", table.hidden_line_summary, class_=_SHORT_CLASS)
+        if table.hidden_line_summary
+        else "",
         tag("p", table.chance) if table.chance else "",
         class_="effects wide",
     )
@@ -185,8 +191,8 @@ def render_what_to_do(to_do: WhatToDo, *, level: int) -> Markup:
     ]
     if items:
         body = _with_heading(to_do.heading, tag("ol", *items, class_="fixes"), level)
-    elif to_do.is_needed:  # no fix is known, and the problem does not end by itself
-        body = concatenate((tag("p", to_do.fixes.why_none), render_rows(to_do.fixes.check)))
+    elif to_do.is_fix_needed:  # no fix is known, and the problem does not end by itself
+        body = concatenate((tag("p", to_do.fixes.no_fix_sentence), render_rows(to_do.fixes.check)))
     else:
         body = Markup()
     left_out = (
@@ -230,6 +236,8 @@ def _footer(card: Card, source: str) -> Markup:
         "footer",
         tag("span", f"Read from {source}.") if source else "",
         tag("label", tag("input", type="checkbox"), " Show details"),
-        tag("p", " ".join(card.basis), class_=_DETAIL_CLASS) if card.basis else "",
+        tag("p", " ".join(card.footer_sentences), class_=_DETAIL_CLASS)
+        if card.footer_sentences
+        else "",
         class_="quiet",
     )

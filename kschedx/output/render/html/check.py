@@ -24,13 +24,15 @@ def render_check(report: CheckReport, source: str) -> str:
     """Render the problems, the most severe first. `source` names the input for the footer."""
     basis = [f"Checked with {report.scheduler_name}."]
     if report.cut_short:  # a search has stopped at its work limit
-        basis.append(as_sentence(report.limit_note))
+        basis.append(as_sentence(report.cut_short_clause))
     omitted = len(report.problems) - _MAX_ROWS
     notes = [("Left out", line) for line in report.omission_notes]
     notes += [("Note", note) for note in report.notes]
     return page(
         Card(
-            verdict=report.message, tone=Tone(tones.check_headline_tone(report)), basis=tuple(basis)
+            verdict=report.message,
+            tone=Tone(tones.check_headline_tone(report)),
+            footer_sentences=tuple(basis),
         ),
         *map(_problem_section, report.problems[:_MAX_ROWS]),
         tag("p", f"and {omitted} more, all in -o json", class_="quiet") if omitted > 0 else "",
@@ -56,6 +58,6 @@ def _manifest_line(field: ManifestField | None) -> Markup | str:
     """Render the manifest's line with the faulty field highlighted; nothing without a field."""
     if field is None:
         return ""
-    line = tag("code", field.before.lstrip(), tag("mark", field.text), field.after)
+    line = tag("code", field.text_before.lstrip(), tag("mark", field.text), field.text_after)
     template = f" rendered from {field.template}" if field.template else ""
     return tag("p", line, tag("span", template, class_="quiet") if template else "")

@@ -126,7 +126,7 @@ def render_rollouts(report: RolloutList, source: str) -> str:
             str(rollout.workload),
             _outcome_cell(rollout.outcome),
             # Only a rollout that gets stuck, or may get stuck, has a step at which it stops.
-            f"{rollout.step}/{rollout.steps}" if rollout.outcome.finding else "",
+            f"{rollout.step}/{rollout.steps}" if rollout.outcome.is_problem else "",
             rollout.cause,
             rollout.details,
         )

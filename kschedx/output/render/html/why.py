@@ -55,7 +55,7 @@ def render_why(report: WhyReport, source: str) -> str:
     `source` names the input for the footer, such as "context prod".
     """
     # An overview with a single cause is replaced by the full answer for that cause.
-    report = report.for_people
+    report = report.report_to_show
     others = list(other_cards(report))
     explanation_count = min(len(report.shown_explanations), _MAX_CARDS)
     max_names = (
@@ -138,7 +138,7 @@ def _nodes_by_reason_section(explanation: Explanation, *, level: int) -> Markup:
     if len(explanation.funnel) <= 1:
         return Markup()
     rows = [
-        (f"{len(row.nodes)} {row.message}", row.where or join_few_names(row.nodes))
+        (f"{len(row.nodes)} {row.message}", row.nodes_text or join_few_names(row.nodes))
         for row in explanation.funnel
     ]
     heading = format_count(explanation.node_count, "node")

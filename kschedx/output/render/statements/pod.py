@@ -74,7 +74,7 @@ def diagnosis_statements(
 def _lead_statements(leads: Sequence[Lead], proof: str) -> Iterator[BriefStatement]:
     for index, lead in enumerate(leads):
         # A Warning event that is not in the headline is listed among the "also reported" items.
-        if lead.code == "warning" and not lead.in_headline:
+        if lead.code == "warning" and not lead.is_in_headline:
             continue
         # The chain is the lead and the leads behind it.
         messages = ", and ".join(link.message for link in lead.chain)
@@ -155,4 +155,4 @@ def _remedy_statements(explanation: Explanation, proof: str) -> Iterator[BriefSt
     if scale_up is not None:
         yield BriefStatement("autoscaler", scale_up.message, f"{proof}/scaleUp")
     if fixes is not None and not fixes.items:
-        yield BriefStatement("no-fix", fixes.why_none, f"{proof}/fixes")
+        yield BriefStatement("no-fix", fixes.no_fix_sentence, f"{proof}/fixes")

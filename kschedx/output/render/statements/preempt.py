@@ -79,8 +79,8 @@ def _victim_statements(report: PreemptReport) -> Iterator[BriefStatement]:
             pod, priority, node, then = line.cells
             text = f"evicts {pod} (priority {priority}, node {node}). Then: {then}"
             yield BriefStatement("victim", text, f"/victimTable/pods/{index}")
-    if table.rest:
-        yield BriefStatement("victim", table.rest, "/victimTable/pods")
+    if table.hidden_line_summary:
+        yield BriefStatement("victim", table.hidden_line_summary, "/victimTable/pods")
     if table.chance:
         yield BriefStatement("victim", table.chance, "/victimTable/chance")
 

@@ -86,7 +86,7 @@ def statement_for_fix(code: str, action: str, fix: Fix, proof: str) -> BriefStat
         has_commands = row.label in _COMMAND_LABELS and row.lines
         if not has_commands:  # the statement has a field of its own for commands
             rows.append(row)
-    commands = (*fix.script, *fix.confirm_commands)
+    commands = (*fix.script_lines, *fix.confirm_commands)
     return BriefStatement(code, action, proof, commands, kind=fix.statement_kind, rows=tuple(rows))
 
 
@@ -104,11 +104,13 @@ def fix_statements(
     for index, (_, fix) in enumerate(to_do.shown_fixes(details=False)):
         action = fix.action_after_others if index else fix.action  # such as "Or uncordon n1"
         yield statement_for_fix("fix", action, fix, f"{parent}/{key}/{index}")
-    if to_do.is_needed and not fixes.items:
+    if to_do.is_fix_needed and not fixes.items:
         # No fix is known, although one is needed. The rows of `check` tell the user where to look.
         commands = tuple(line for row in fixes.check for line in row.lines)
         hints = tuple(row for row in fixes.check if not row.lines)
-        yield BriefStatement("no-fix", fixes.why_none, parent or f"/{key}", commands, rows=hints)
+        yield BriefStatement(
+            "no-fix", fixes.no_fix_sentence, parent or f"/{key}", commands, rows=hints
+        )
     if fixes.why_no_way_back:  # undoing the change that caused the problem no longer helps
         yield BriefStatement("avoid", fixes.why_no_way_back, f"{parent}/whyNoWayBack")
     # `all_warnings` has one item for each of `tempting`, and then one for each of `avoid`.
@@ -137,7 +139,7 @@ def effect_statements(effects: Sequence[Effect], *, serious: bool) -> Iterator[B
     different places in the answer.
     """
     for index, effect in enumerate(effects):
-        # It has too few Ready pods at some time (`dips`), or something has stopped pods of it.
-        loses_pods = effect.dips or effect.disruptions
+        # It has too few Ready pods at some time (`has_ready_pod_drop`), or something has stopped pods of it.
+        loses_pods = effect.has_ready_pod_drop or effect.disruptions
         if effect.is_serious == serious and loses_pods:
             yield BriefStatement("fewer-ready-pods", effect_sentence(effect), f"/effects/{index}")

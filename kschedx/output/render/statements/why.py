@@ -164,7 +164,7 @@ def _all_fix_statements(report: WhyReport, pod: Explanation | None) -> Iterator[
     if report.admission is not None and report.admission.fixes is not None:
         yield from fix_statements(WhatToDo(report.admission.fixes), "/admissions/0/fixes")
     if pod is not None and pod.fixes is not None and report.node is None:
-        to_do = WhatToDo(pod.fixes, is_needed=not pod.solves_itself)
+        to_do = WhatToDo(pod.fixes, is_fix_needed=not pod.solves_itself)
         yield from fix_statements(to_do, f"{_pointer_to(pod, report)}/fixes")
     if report.creation_fixes is not None:  # the fixes for the workload itself, or for the input
         yield from fix_statements(WhatToDo(report.creation_fixes), "/creationFixes")
@@ -189,8 +189,8 @@ def _entry_statements(
                 yield from _would_help_statements(cause, proof)
             continue
 
-        # `first_faulty` is set if the cause is about workloads themselves, not about their pods.
-        summary = summaries.get(cause.owners[0] if cause.first_faulty else cause.target)
+        # `first_faulty_workload` is set if the cause is about workloads themselves, not about their pods.
+        summary = summaries.get(cause.owners[0] if cause.first_faulty_workload else cause.target)
         reason = cause.reason if entry.text else ""
         text = ": ".join(filter(None, (entry.key, entry.title, reason)))
         statement = summary or BriefStatement(cause.code, "", proof)

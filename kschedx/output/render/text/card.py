@@ -68,10 +68,10 @@ def render_beginning(card: Card, settled: Settled, style: Style) -> str:
     """
     rows = card.rows if settled >= Settled.ROWS else ()
     outlook = card.outlook if settled >= Settled.OUTLOOK else ""
-    table = card.table if settled >= Settled.ROWS else EffectTable()
+    table = card.effect_table if settled >= Settled.ROWS else EffectTable()
     page = Page(style)
     beginning = Card(verdict=card.verdict, tone=card.tone, victims=card.victims)
-    write_card(page, replace(beginning, rows=rows, table=table, outlook=outlook))
+    write_card(page, replace(beginning, rows=rows, effect_table=table, outlook=outlook))
     return page.text()
 
 
@@ -108,7 +108,7 @@ def _height(card: Card, style: Style) -> int:
 
 def write_card(page: Page, card: Card) -> None:
     """Write a card without its footer."""
-    page.prose(card.verdict, style=card.tone)
+    page.write_prose(card.verdict, style=card.tone)
     write_below_verdict(page, card)
 
 
@@ -118,25 +118,25 @@ def write_below_verdict(page: Page, card: Card) -> None:
     if rows := _visible_rows(card.rows, page):
         page.blank_line()
         write_card_rows(page, rows, indent=2)
-    _write_table(page, card.table)
+    _write_table(page, card.effect_table)
     # Entries with a heading are a side matter, and follow the fixes instead.
     if card.entries and not card.entries_heading:
         page.blank_line()
-        _write_entries(page, card.entries, card.more_entries)
+        _write_entries(page, card.entries, card.omitted_entries_text)
     if card.timeline:
         _write_timeline(page, card.timeline)
     if card.outlook:
         page.blank_line()
-        page.prose(card.outlook)
+        page.write_prose(card.outlook)
     if card.also_reported:
         page.heading("Also reported")
     for text in card.also_reported:
-        page.prose(text, indent=2, prefix="- ")
+        page.write_prose(text, indent=2, prefix="- ")
     if card.what_to_do is not None:
         write_what_to_do(page, card.what_to_do)
     if card.entries and card.entries_heading:
         page.heading(card.entries_heading)
-        _write_entries(page, card.entries, card.more_entries)
+        _write_entries(page, card.entries, card.omitted_entries_text)
 
 
 def _visible_rows(rows: Iterable[Row], page: Page) -> list[Row]:
@@ -199,8 +199,10 @@ def _write_table(page: Page, table: EffectTable) -> None:
     for line in lines:
         _write_table_line(page, line, widths)
     if not page.style.details:
-        for sentence in table.rest:  # these sum up the workloads that only --details lists
-            page.prose(sentence, indent=2)
+        for (
+            sentence
+        ) in table.hidden_line_summaries:  # these sum up the workloads that only --details lists
+            page.write_prose(sentence, indent=2)
 
 
 def _write_table_line(page: Page, line: EffectLine, widths: Sequence[int]) -> None:
@@ -216,7 +218,7 @@ def _write_table_line(page: Page, line: EffectLine, widths: Sequence[int]) -> No
         page.write_parts((text, style), (f"  {line.note}", ""), indent=2)
     else:
         page.write_parts((text.rstrip(), style), indent=2)
-        page.prose(line.note, indent=4)
+        page.write_prose(line.note, indent=4)
 
 
 def _write_victims(page: Page, table: VictimTable) -> None:
@@ -238,11 +240,11 @@ def _write_victims(page: Page, table: VictimTable) -> None:
                 page.write_parts((f"{text}  {part}", style), indent=2)
                 text = " " * len(text)
         else:
-            page.prose("  ".join(cells), indent=2, style=style)
-            page.prose(then, indent=4, style=style)
+            page.write_prose("  ".join(cells), indent=2, style=style)
+            page.write_prose(then, indent=4, style=style)
     if not page.style.details:
-        page.prose(table.rest, indent=2)
-    page.prose(table.chance, indent=2)
+        page.write_prose(table.hidden_line_summary, indent=2)
+    page.write_prose(table.chance, indent=2)
 
 
 def _join_cells(cells: Sequence[str], widths: Sequence[int]) -> str:
@@ -263,14 +265,14 @@ def _write_entries(page: Page, entries: Sequence[CardEntry], more: str) -> None:
         if index > 0 and (previous_is_tall or is_tall):
             page.blank_line()
         previous_is_tall = is_tall
-        page.prose(entry.title, indent=2, prefix=f"{key}  ")
-        page.prose(entry.text, indent=len(key) + 4)
+        page.write_prose(entry.title, indent=2, prefix=f"{key}  ")
+        page.write_prose(entry.text, indent=len(key) + 4)
         write_card_rows(page, entry.rows, indent=len(key) + 4)
     details_replace_more = page.style.details and any(entry.is_detail for entry in entries)
     if more and not details_replace_more:
         if previous_is_tall:
             page.blank_line()
-        page.prose(more, indent=2)
+        page.write_prose(more, indent=2)
 
 
 def _align_keys(keys: Sequence[str]) -> list[str]:
@@ -289,7 +291,7 @@ def _write_timeline(page: Page, timeline: Sequence[TimelineEvent]) -> None:
     width = max(len(moment.time) for moment in timeline)
     page.blank_line()
     for moment in timeline:
-        page.prose(moment.text, indent=2, prefix=f"{moment.time:>{width}}  ")
+        page.write_prose(moment.text, indent=2, prefix=f"{moment.time:>{width}}  ")
 
 
 def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
@@ -301,15 +303,15 @@ def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
     label_width = max((len(row.label) for rows in rows_by_fix for row in rows), default=0)
     if shown:
         page.heading(to_do.heading)
-    elif to_do.is_needed:  # no fix is known, and the problem does not end by itself
+    elif to_do.is_fix_needed:  # no fix is known, and the problem does not end by itself
         page.blank_line()
-        page.prose(fixes.why_none)
+        page.write_prose(fixes.no_fix_sentence)
         write_card_rows(page, fixes.check, indent=2)
     for index, (number, fix) in enumerate(shown):
         if index:
             page.blank_line()
         prefix = f"{number}. "
-        page.prose(fix.action_after_others if index else fix.action, indent=2, prefix=prefix)
+        page.write_prose(fix.action_after_others if index else fix.action, indent=2, prefix=prefix)
         write_card_rows(page, rows_by_fix[index], indent=2 + len(prefix), width=label_width)
     warnings = fixes.all_warnings if details else fixes.warnings[:1]
     if fixes.why_no_way_back:  # undoing the change that caused the problem no longer helps
@@ -317,7 +319,7 @@ def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
     if warnings:
         page.blank_line()
     for warning in warnings:
-        page.prose(warning, indent=2 if shown else 0)
+        page.write_prose(warning, indent=2 if shown else 0)
     if details:
         _write_left_out(page, to_do)
 
@@ -327,10 +329,10 @@ def _write_left_out(page: Page, to_do: WhatToDo) -> None:
     if sentences := list(to_do.omitted_fix_sentences()):
         page.heading("Not on the card")
     for sentence in sentences:
-        page.prose(sentence, indent=2, prefix="- ")
+        page.write_prose(sentence, indent=2, prefix="- ")
     if to_do.fixes.why_no_moves:
         page.blank_line()
-        page.prose(to_do.fixes.why_no_moves, style="quiet")
+        page.write_prose(to_do.fixes.why_no_moves, style="quiet")
 
 
 def _rows_by_fix(shown: Sequence[tuple[int, Fix]], to_do: WhatToDo, page: Page) -> list[list[Row]]:
@@ -349,8 +351,8 @@ def _rows_by_fix(shown: Sequence[tuple[int, Fix]], to_do: WhatToDo, page: Page) 
         if is_shortened and is_one_line(fix.rows) and has_room_for_notes:
             rows_by_fix.append(short_rows)
         else:
-            # `has_scripts` says whether this subcommand has the option --fix.
-            option = f"--fix {number}" if to_do.has_scripts else "--details"
+            # `has_fix_option` says whether this subcommand has the option --fix.
+            option = f"--fix {number}" if to_do.has_fix_option else "--details"
             rows = _fix_rows(fix, option, page, is_shortened=is_shortened)
             is_diff_repeated = all(step.command for step in fix.steps)
             if is_diff_repeated and not to_do.keeps_diffs:
@@ -416,7 +418,7 @@ def _write_footer(page: Page, card: Card) -> None:
     page.blank_line()
     if card.next_question is not None and not page.style.details:
         _write_next_question(page, card.next_question)
-    write_footer(page, card.basis)
+    write_footer(page, card.footer_sentences)
 
 
 def write_footer(page: Page, basis: Sequence[str] = ()) -> None:
@@ -425,14 +427,14 @@ def write_footer(page: Page, basis: Sequence[str] = ()) -> None:
     With --details, the `basis` replaces that pointer. It has sentences on versions and on limits.
     """
     sentences = basis if page.style.details else ("More: --details",)
-    page.prose(" ".join(filter(None, (source_sentence(page), *sentences))), style="quiet")
+    page.write_prose(" ".join(filter(None, (source_sentence(page), *sentences))), style="quiet")
 
 
 def write_source_footer(page: Page) -> None:
     """Write the footer of an answer that has no card. It only names the input."""
     if page.style.source:
         page.blank_line()
-        page.prose(source_sentence(page), style="quiet")
+        page.write_prose(source_sentence(page), style="quiet")
 
 
 def source_sentence(page: Page) -> str:
@@ -446,7 +448,7 @@ def _write_next_question(page: Page, question: NextQuestion) -> None:
         command = shlex.join(("kschedx", question.command, *options))
         page.write_unwrapped(f"{question.introduction}: {command}", indent=0)
     else:
-        page.prose(f"{question.introduction}: ask about {question.target}.")
+        page.write_prose(f"{question.introduction}: ask about {question.target}.")
 
 
 def _follow_up_arguments(question: NextQuestion, style: Style) -> tuple[str, ...]:

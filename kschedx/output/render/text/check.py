@@ -55,10 +55,12 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     _write_notes(page, report, shows_everything=shows_everything)
     if style.details and report.coverage and report.coverage.parts:
         _write_repository_parts(page, report.coverage)
-    page.prose(" ".join((report.message, *map(as_sentence, report.omission_notes))), style=tone)
+    page.write_prose(
+        " ".join((report.message, *map(as_sentence, report.omission_notes))), style=tone
+    )
     scheduler_sentence = f"Simulated with {report.scheduler_name}."
     if verbose and not style.details:  # with --details, the footer has this sentence
-        page.prose(scheduler_sentence, style="quiet")
+        page.write_prose(scheduler_sentence, style="quiet")
     write_footer(page, [scheduler_sentence])
     return page.text()
 
@@ -88,22 +90,22 @@ def _write_notes(page: Page, report: CheckReport, *, shows_everything: bool) -> 
     if shows_everything:
         notes = list(report.notes)
         notes += [f"it assumes {row.text}" for row in assumption_rows(report.assumptions)]
-        notes += [f"as in the base, {message}" for message in report.known]
+        notes += [f"as in the base, {message}" for message in report.base_finding_messages]
     else:
         notes = [note for note in report.notes if note not in report.minor_notes]
     for note in notes:
-        page.prose(note, prefix="note: ")
+        page.write_prose(note, prefix="note: ")
     if notes:
         page.blank_line()
 
 
 def _write_repository_parts(page: Page, coverage: Coverage) -> None:
     """Write whether each kustomization, chart, helmfile, release and application was checked."""
-    page.prose(coverage.totals, style="headline")
+    page.write_prose(coverage.totals, style="headline")
     width = max(len(part.state) for part in coverage.parts)
     for part in coverage.parts:
         text = f"{part}: {part.reason}" if part.reason else str(part)
-        page.prose(text, prefix=f"  {part.state:<{width}}  ")
+        page.write_prose(text, prefix=f"  {part.state:<{width}}  ")
     page.blank_line()
 
 
@@ -119,19 +121,21 @@ def _write_clean_pass(page: Page, report: CheckReport, tone: str) -> None:
     if cell_len(f"{summary} {source}") <= min(page.width, PIPE_WIDTH):
         page.write_parts((summary, tone), (f" {source}".rstrip(), "quiet"), indent=0)
     else:
-        page.prose(summary, style=tone)
-        page.prose(source, style="quiet")
+        page.write_prose(summary, style=tone)
+        page.write_prose(source, style="quiet")
     if report.rolled_out:
-        page.prose(f"It rolls out {join_few_names(list(map(str, report.rolled_out)))}.")
+        page.write_prose(f"It rolls out {join_few_names(list(map(str, report.rolled_out)))}.")
     # The first row sums up all assumptions.
     first_assumption = next(assumption_rows(report.assumptions), None)
     if first_assumption is not None:
-        page.prose(f"It assumes {first_assumption.text}.")
+        page.write_prose(f"It assumes {first_assumption.text}.")
     for note in report.limits:
-        page.prose(as_sentence(note))
+        page.write_prose(as_sentence(note))
     # A snapshot keeps no commands or environment variables, so only --base can show their change.
     if names := join_names(list(map(str, report.seem_unchanged))):
-        page.prose(f"A change of only arguments or environment is not seen: no --base has {names}.")
+        page.write_prose(
+            f"A change of only arguments or environment is not seen: no --base has {names}."
+        )
 
 
 def _write_problem(page: Page, problem: Problem) -> None:
@@ -149,7 +153,7 @@ def _write_problem(page: Page, problem: Problem) -> None:
         shown = problem.objects[:_MAX_OBJECTS_OF_NOTE] if is_shortened else problem.objects
         _write_objects(page, shown, gutter)
         if omitted_count := len(problem.objects) - len(shown):
-            page.prose(f"and {omitted_count} more", style="quiet", indent=gutter + 4)
+            page.write_prose(f"and {omitted_count} more", style="quiet", indent=gutter + 4)
     elif problem.position:
         page.write_unwrapped(f"--> {problem.position}", style="quiet", indent=gutter)
     if field is not None:
@@ -187,12 +191,12 @@ def _write_objects(page: Page, objects: Iterable[Affected], gutter: int) -> None
         effect = f"  {affected.effect}" if effect_fits else ""
         page.write_parts((pointer, "quiet"), (name, "name"), (effect, ""), indent=gutter)
         if not effect_fits:
-            page.prose(affected.effect, indent=gutter + 4)
+            page.write_prose(affected.effect, indent=gutter + 4)
 
 
 def _label_fits_beside(page: Page, field: ManifestField, label: str, gutter: int) -> bool:
     """Return whether the label fits the line that underlines the field."""
-    line = f"{'':>{gutter}} | {field.before}{field.text} {page.shorten_node_names(label)}"
+    line = f"{'':>{gutter}} | {field.text_before}{field.text} {page.shorten_node_names(label)}"
     return cell_len(line) <= min(page.width, PIPE_WIDTH)
 
 
@@ -207,6 +211,6 @@ def _write_excerpt(page: Page, field: ManifestField, label: str, gutter: int, to
     if field.template:
         page.write_unwrapped(f"rendered from {field.template}", style="quiet", indent=gutter + 4)
     write()
-    write(f"{field.before}{field.text}{field.after}", number=field.line)
-    carets = " " * cell_len(field.before) + "^" * cell_len(field.text)
+    write(f"{field.text_before}{field.text}{field.text_after}", number=field.line)
+    carets = " " * cell_len(field.text_before) + "^" * cell_len(field.text)
     write(f"{carets} {page.shorten_node_names(label)}".rstrip(), tone)

@@ -40,9 +40,9 @@ def write_details(page: Page, report: DrainReport) -> None:
     """
     run = report.worst
     page.heading(report.title)
-    may_get_stuck = report.outcome.finding
+    may_get_stuck = report.outcome.is_problem
     if not may_get_stuck:
-        page.prose(f"The {report.noun} takes {format_duration(run.seconds)}.", indent=2)
+        page.write_prose(f"The {report.noun} takes {format_duration(run.seconds)}.", indent=2)
     events = [
         (format_duration(event.at_seconds), event.message, event.detail) for event in run.timeline
     ]
@@ -58,7 +58,7 @@ def write_details(page: Page, report: DrainReport) -> None:
     if run.lost_claims:
         bullets.append(f"claims that lose their data: {', '.join(run.lost_claims)}")
     for bullet in filter(None, bullets):
-        page.prose(bullet, indent=2, prefix="- ")
+        page.write_prose(bullet, indent=2, prefix="- ")
     _write_budgets(page, run.budgets)
     assumptions = [("Assumed", text) for text in report.assumptions]
     page.paragraphs_after_gap([*assumptions, ("Simulated", report.search.message)])

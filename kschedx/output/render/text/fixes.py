@@ -34,7 +34,7 @@ def render_fix(fix: Fix, arguments: Sequence[str] = ()) -> str:
         comments.append(fix.confirm_heading)
     confirm_commands = (with_source_options(command, arguments) for command in fix.confirm_commands)
     lines = [*(f"# {line}" for line in comments), *confirm_commands]
-    for command in fix.script:
+    for command in fix.script_lines:
         lines += command.script_lines() if isinstance(command, CommandLine) else [command]
     return "\n".join(lines) + "\n"
 

@@ -161,7 +161,7 @@ class Page:
                 header = f"{column.header}: " if column.header else ""
                 cell_indent = indent if index == 0 else indent + 2
                 for line in f"{header}{cell}".splitlines():
-                    self.prose(line, indent=cell_indent)
+                    self.write_prose(line, indent=cell_indent)
 
     def write(self, content: RenderableType, *, indent: int = 0) -> None:
         """Write text or a table. A table wraps only at spaces, so that no name is broken."""
@@ -204,7 +204,7 @@ class Page:
         """Return the lines of a text that begins in column `indent`."""
         return wrap(self.shorten_node_names(text), min(self.width, PIPE_WIDTH) - indent)
 
-    def prose(self, text: str, *, indent: int = 0, prefix: str = "", style: str = "") -> None:
+    def write_prose(self, text: str, *, indent: int = 0, prefix: str = "", style: str = "") -> None:
         """Write text that wraps only at spaces, so that no name is broken.
 
         `prefix`, such as "1. ", begins the first line, and the other lines are aligned after it.
@@ -236,7 +236,7 @@ class Page:
     def heading(self, text: str) -> None:
         """Begin a section, after an empty line."""
         self.blank_line()
-        self.prose(text, style="heading")
+        self.write_prose(text, style="heading")
 
     def write_report_opening(self, report: Report, *, style: str) -> None:
         """Write the opening lines of a report: its verdict in `style`, and the scheduler's name.
@@ -336,7 +336,7 @@ _MIN_LAST_COLUMN_WIDTH: Final = 36
 def write_omitted_count(page: Page, count: int, noun: str) -> None:
     """Write a note such as "and 2 more nodes" below a table, if any are left out."""
     if count > 0:
-        page.prose(f"and {format_count(count, f'more {noun}')}", style="quiet", indent=2)
+        page.write_prose(f"and {format_count(count, f'more {noun}')}", style="quiet", indent=2)
 
 
 def _display_width(text: str) -> int:
@@ -377,7 +377,7 @@ def write_rows(
         if not is_last_below:
             prefix = "  ".join([*cells[:-1], ""])
             style = "quiet" if is_header else ""
-            page.prose(last_cell_lines[0], indent=2, prefix=prefix, style=style)
+            page.write_prose(last_cell_lines[0], indent=2, prefix=prefix, style=style)
             indent = 2 + _display_width(prefix)
             lines_below = last_cell_lines[1:]
         elif is_header:
@@ -385,8 +385,8 @@ def write_rows(
         else:
             first_width = max(_display_width(body_row[0].strip()) for body_row in body_rows)
             prefix = f"{cells[0].strip():>{first_width}}  "
-            page.prose("  ".join(filter(None, row[1:-1])), indent=2, prefix=prefix)
+            page.write_prose("  ".join(filter(None, row[1:-1])), indent=2, prefix=prefix)
             indent = 4 + _display_width(prefix)
             lines_below = last_cell_lines
         for line in lines_below:
-            page.prose(line, indent=indent)
+            page.write_prose(line, indent=indent)

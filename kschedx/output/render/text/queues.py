@@ -72,7 +72,7 @@ def _write_cluster_queues(page: Page, queues: Sequence[ClusterQueueRow]) -> None
         line = Text(f"ClusterQueue {queue.name}", style="heading")
         page.write(line.append(f"  {', '.join(facts)}", style="quiet"), indent=2)
         for reason in queue.inactive:
-            page.prose(f"It {reason}, so it admits nothing.", indent=4)
+            page.write_prose(f"It {reason}, so it admits nothing.", indent=4)
         if rows:
             page.write_unwrapped(_align_quota_row(_QUOTA_COLUMNS, widths), style="quiet", indent=4)
         for row in rows:

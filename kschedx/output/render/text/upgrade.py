@@ -45,7 +45,7 @@ def write_details(page: Page, report: RolloutReport) -> None:
     if report.failed_edits:
         page.heading("What would not help (each simulated)")
     for failed_edit in report.failed_edits:
-        page.prose(f"{failed_edit.message}: {failed_edit.reason}", indent=2, prefix="- ")
+        page.write_prose(f"{failed_edit.message}: {failed_edit.reason}", indent=2, prefix="- ")
     assumptions = [("Assumed", text) for text in report.assumptions]
     page.paragraphs_after_gap([*assumptions, ("Simulated", report.search_summary)])
 
@@ -62,7 +62,7 @@ def _write_events(page: Page, report: RolloutReport) -> None:
     for line in dict.fromkeys(
         filter(None, (run.reason, *run.not_checked, *report.ending_sentences))
     ):
-        page.prose(line, indent=2, prefix="- ")
+        page.write_prose(line, indent=2, prefix="- ")
     if report.best is not None:
         page.heading(report.best_case_heading)
         _write_timeline(page, report.differing_best_case_events())
@@ -108,5 +108,7 @@ def _write_list_details(page: Page, report: RolloutList) -> None:
     if report.room:
         page.heading("Rollouts that complete with one more node")
     for added_node, count in report.room.items():
-        page.prose(f"{added_node}: {format_count(count, 'rollout') if count else 'none'}", indent=2)
+        page.write_prose(
+            f"{added_node}: {format_count(count, 'rollout') if count else 'none'}", indent=2
+        )
     page.paragraphs_after_gap(("Assumed", text) for text in report.assumptions)

@@ -28,7 +28,7 @@ def _write_details(page: Page, report: WhatIfReport) -> None:
     if isinstance(report, ScriptReport):
         page.heading("Commands")
         for command in report.commands:
-            page.prose(command.message, indent=2, prefix="- ")
+            page.write_prose(command.message, indent=2, prefix="- ")
         if report.rollout is not None:
             upgrade.write_details(page, report.rollout)
         if report.drain is not None:

@@ -42,7 +42,7 @@ _MIN_BAR_WIDTH: Final = 10
 
 def render_why(report: WhyReport, style: Style) -> str:
     """Render the report of `kschedx why` as text. Only commands and long names exceed the width."""
-    report = report.for_people
+    report = report.report_to_show
     write_more = _write_details if style.details else _write_asked_nodes
     return render_card(why_card(report), style, lambda page: write_more(page, report))
 
@@ -84,7 +84,7 @@ def _write_details(page: Page, report: WhyReport) -> None:
     if other_statements:
         page.heading("Other reports")
     for statement in other_statements:
-        page.prose(statement.text, indent=2, prefix="- ")
+        page.write_prose(statement.text, indent=2, prefix="- ")
     main_explanations: list[AnyExplanation | None] = [
         report.admission,
         report.featured_explanation,
@@ -131,14 +131,14 @@ def _funnel_adds_names(explanation: Explanation) -> bool:
 def _write_funnel(page: Page, explanation: Explanation) -> None:
     """Write the number of nodes, and below it how many and which are rejected for each reason."""
     page.blank_line()
-    page.prose(format_count(explanation.node_count, "node"), indent=2)
+    page.write_prose(format_count(explanation.node_count, "node"), indent=2)
     count_width = len(str(explanation.node_count))
     rows = _merge_rare_rows(explanation.funnel)
     counts = [f"{len(row.nodes):>{count_width}}" for row in rows]
     messages = [row.message for row in rows]
     # Two spaces come before each of the three columns.
     names_width = PIPE_WIDTH - count_width - max(map(len, messages)) - 6
-    if any(row.where for row in rows):
+    if any(row.nodes_text for row in rows):
         # In a large cluster, a row says where its nodes are, such as "pool general".
         locations = [_describe_location(row, page, names_width) for row in rows]
         write_rows(page, list(zip(counts, locations, messages, strict=True)))
@@ -173,7 +173,7 @@ def _merge_rare_rows(rows: Sequence[FunnelRow]) -> Sequence[FunnelRow]:
         message=f"are ruled out for {merge_count} other reasons",
         permanent=True,
         nodes=tuple(node for index in merged_indexes for node in rows[index].nodes),
-        where="other nodes" if rows[0].where else "",
+        nodes_text="other nodes" if rows[0].nodes_text else "",
     )
     kept_rows = [rows[index] for index in range(mergeable_count) if index not in merged_indexes]
     return [*kept_rows, merged_row, *rows[mergeable_count:]]
@@ -182,8 +182,8 @@ def _merge_rare_rows(rows: Sequence[FunnelRow]) -> Sequence[FunnelRow]:
 def _describe_location(row: FunnelRow, page: Page, width: int) -> str:
     """Return where a row's nodes are. If that text exceeds `width`, name only their node pools."""
     # A "foreign" row is a summary already, of the pools that the pod is not meant for.
-    if len(page.shorten_node_names(row.where)) <= width or row.is_foreign or not row.pools:
-        return row.where
+    if len(page.shorten_node_names(row.nodes_text)) <= width or row.is_foreign or not row.pools:
+        return row.nodes_text
     if len(row.pools) > 1:
         return f"in {format_count(len(row.pools), 'pool')}"
     return f"pool {row.pools[0]}"
@@ -201,17 +201,19 @@ def _write_closest_node(page: Page, closest: ClosestNode) -> None:
     """Write a usage bar for the node that is closest to fitting, and who uses its resource."""
     unit = closest.unit
     title = f"Closest: {page.shorten_node_names(closest.node)}  "
-    free_text = f"  {unit.number(closest.free)} of {unit.amount(closest.allocatable)} free"
+    free_text = (
+        f"  {unit.format_number(closest.free)} of {unit.format_with_noun(closest.allocatable)} free"
+    )
     page.blank_line()
     room = page.width - 2 - len(free_text)  # for the title and the bar, after the indentation
     if room - len(title) < _MIN_BAR_WIDTH:
-        page.prose(title, indent=2)
+        page.write_prose(title, indent=2)
         title = ""
     bar_width = max(_MIN_BAR_WIDTH, min(_MAX_BAR_WIDTH, room - len(title)))
     free_width = bar_width * closest.free // max(1, closest.allocatable)
     bar = "█" * (bar_width - free_width) + "░" * free_width
     page.write_unwrapped(f"{title}{bar}{free_text}", indent=2)
-    amounts = [unit.amount(holder.amount) for holder in closest.holders]
+    amounts = [unit.format_with_noun(holder.amount) for holder in closest.holders]
     amount_width = max(map(len, amounts), default=0)
     for amount, holder in zip(amounts, closest.holders, strict=True):
-        page.prose(holder.name, indent=4, prefix=f"{amount:>{amount_width}}  ")
+        page.write_prose(holder.name, indent=4, prefix=f"{amount:>{amount_width}}  ")

@@ -36,7 +36,7 @@ class CardEntry(Record):
     """Further text below the title."""
     rows: tuple[Row, ...] = ()
     is_detail: bool = False
-    """Whether only --details shows the entry. `Card.more_entries` counts such entries instead."""
+    """Whether only --details shows the entry. `Card.omitted_entries_text` counts such entries instead."""
 
 
 class TimelineEvent(Record):
@@ -64,9 +64,9 @@ class WhatToDo(Record):
     heading: str = "What to do"
     numbers: tuple[int, ...] = ()
     """The number that --fix takes for each fix; empty if they count from 1."""
-    is_needed: bool = True
+    is_fix_needed: bool = True
     """Whether to say so if there is no fix. False if the problem ends by itself, for example."""
-    has_scripts: bool = True
+    has_fix_option: bool = True
     """Whether the command has the option --fix, which prints a fix as a shell script."""
     in_full: int = 0
     """On a long card, the number of fixes that keep all their rows; 0 if no fix is shortened."""
@@ -131,10 +131,10 @@ class Card(Record, kw_only=True):
     victims: VictimTable = VictimTable()
     """The table of the pods that a preemption evicts."""
     rows: tuple[Row, ...] = ()
-    table: EffectTable = EffectTable()
+    effect_table: EffectTable = EffectTable()
     """The table of what a change does to the Ready pods of each workload."""
     entries: tuple[CardEntry, ...] = ()
-    more_entries: str = ""
+    omitted_entries_text: str = ""
     """Words such as "and 3 more reasons", if `entries` leaves some out."""
     timeline: tuple[TimelineEvent, ...] = ()
     outlook: str = ""
@@ -145,5 +145,5 @@ class Card(Record, kw_only=True):
     entries_heading: str = ""
     """A heading for `entries`. With one they follow the fixes, and without one they come before."""
     next_question: NextQuestion | None = None
-    basis: tuple[str, ...] = ()
+    footer_sentences: tuple[str, ...] = ()
     """Sentences on versions and on the limits of the searches, for --details."""

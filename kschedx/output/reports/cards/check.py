@@ -74,7 +74,7 @@ def problem_card(problem: Problem) -> Card:
         verdict=problem.message,
         tone=_TONES[problem.severity],
         rows=problem.rows,
-        table=problem.assessment.table(problem.effects),
+        effect_table=problem.assessment.effect_table(problem.effects),
         outlook=problem.outlook,
-        what_to_do=WhatToDo(fixes, is_needed=False, has_scripts=False),
+        what_to_do=WhatToDo(fixes, is_fix_needed=False, has_fix_option=False),
     )

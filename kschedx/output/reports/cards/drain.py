@@ -12,20 +12,20 @@ from kschedx.output.reports.drain import DrainReport
 
 def drain_card(report: DrainReport, *, details: bool = False) -> Card:
     """Return the card of a drain or a node upgrade. `details` stands for --details."""
-    # `searched` means that the drain gets stuck, and that kschedx has searched for fixes.
+    # `searched_for_fixes` means that the drain gets stuck, and that kschedx has searched for fixes.
     fixes = Fixes(
         items=report.fixes,
-        avoid=report.avoid if report.searched or details else (),
+        avoid=report.avoid if report.searched_for_fixes or details else (),
         rejected=report.rejected_fixes,
-        check=report.check,
+        check=report.check_rows,
     )
     heading = "What to do" if report.has_begun else f"What to do before the {report.noun}"
     return Card(
         verdict=report.message,
         tone=tone_of(report.assessment),
         rows=report.rows,
-        table=report.assessment.table(report.effects),
+        effect_table=report.assessment.effect_table(report.effects),
         outlook=report.outlook,
-        what_to_do=WhatToDo(fixes, heading, is_needed=report.searched),
-        basis=(report.footer, *report.limits),
+        what_to_do=WhatToDo(fixes, heading, is_fix_needed=report.searched_for_fixes),
+        footer_sentences=(report.footer, *report.limits),
     )

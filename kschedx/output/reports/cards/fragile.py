@@ -82,7 +82,7 @@ def _similarity_key(workload: FragileWorkload) -> object:
         workload.domain,
         workload.cases,
         risk.cause,
-        risk.note,
+        risk.effect_note,
         risk.is_certain,
         ready_pods,
         fix_action,
@@ -114,7 +114,7 @@ def workload_entry(entry: FragileWorkload, noun: str) -> CardEntry:
     else:
         title = f"{risk.clause}, after {event}"
         cause = risk.cause
-    rows = [Row(Label.WHY, cause, is_computed=True)] if cause else []
+    rows = [Row(Label.WHY, cause, is_from_simulation=True)] if cause else []
     if (fix := entry.option) is not None:  # `option` is the first fix for the workload
         rows.append(Row(Label.FIX, fix.action + ("" if fix.is_simulated else " (not simulated)")))
     key, _ = _KEYS_AND_TEMPLATES[entry.fragility]

@@ -111,7 +111,7 @@ def _entry(
 def _describe_wait(row: OverviewRow) -> str:
     """Return words such as ", for 4h", or ", for 46m to 4h" if the workloads' waits differ much."""
     longest = row.waited_seconds
-    shortest = row.shortest_wait
+    shortest = row.shortest_wait_seconds
     if not longest or longest < _MIN_SHOWN_WAIT_SECONDS:
         return ""
     if shortest is not None and 2 * shortest < longest:
@@ -121,11 +121,15 @@ def _describe_wait(row: OverviewRow) -> str:
 
 def _describe_outage(row: OverviewRow) -> str:
     """Return the words that say which of the workloads are down; empty if none is."""
-    if not row.down:
+    if not row.down_workloads:
         return ""
-    if len(row.down) == len(row.owners):
+    if len(row.down_workloads) == len(row.owners):
         return " (no Ready pod)"
-    subject = inflect(len(row.down), f"{row.down[0].key} has", f"{len(row.down)} of them have")
+    subject = inflect(
+        len(row.down_workloads),
+        f"{row.down_workloads[0].key} has",
+        f"{len(row.down_workloads)} of them have",
+    )
     return f" ({subject} no Ready pod)"
 
 
@@ -175,7 +179,7 @@ def _rows_on_changes(rows: Sequence[OverviewRow]) -> dict[int, list[Row]]:
     held_up: dict[object, dict[ObjectName, None]] = {}  # the inner dicts are ordered sets
     for index, row in enumerate(rows):
         for change, workloads in _blamed_changes(row):
-            change_key = change.code, change.object, change.what
+            change_key = change.code, change.object, change.action_text
             first_mentions.setdefault(change_key, (index, change))
             held_up.setdefault(change_key, {}).update(dict.fromkeys(workloads))
 
@@ -183,7 +187,7 @@ def _rows_on_changes(rows: Sequence[OverviewRow]) -> dict[int, list[Row]]:
     for key, (index, change) in first_mentions.items():
         if change.object.namespace:
             # An overview may span namespaces, so the changed object gets its full name.
-            text = replace(change, who=str(change.object)).clause
+            text = replace(change, subject_text=str(change.object)).clause
         else:
             text = change.clause
         if held_up[key].keys() != set(rows[index].owners):  # other workloads than the title's

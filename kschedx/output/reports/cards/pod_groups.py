@@ -28,7 +28,7 @@ def group_card(report: PodGroupReport) -> Card:
         rows=report.rows,
         outlook=" ".join(report.outlook),
         what_to_do=None if report.fixes is None else WhatToDo(report.fixes),
-        basis=report.basis,
+        footer_sentences=report.footer_sentences,
     )
 
 
@@ -55,8 +55,10 @@ def queue_card(report: QueueReport, *, details: bool = False) -> Card:
         tone=Tone.WRONG if report.finding else Tone.NEUTRAL,
         rows=report.rows,
         entries=() if verdict_names_only_group else entries,
-        more_entries=f"and {format_count(omitted_count, 'more PodGroup')}" if omitted_count else "",
+        omitted_entries_text=f"and {format_count(omitted_count, 'more PodGroup')}"
+        if omitted_count
+        else "",
         outlook=" ".join(report.outlook),
         next_question=next_question,
-        basis=report.basis,
+        footer_sentences=report.footer_sentences,
     )

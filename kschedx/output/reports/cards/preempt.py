@@ -21,7 +21,7 @@ def preempt_card(report: PreemptReport) -> Card:
     to_do = None
     if report.fixes:
         items = tuple(_referring_to_table(fix, report) for fix in report.fixes.items)
-        to_do = WhatToDo(replace(report.fixes, items=items), is_needed=not report.solved)
+        to_do = WhatToDo(replace(report.fixes, items=items), is_fix_needed=not report.solved)
     return Card(
         verdict=report.message,
         tone=_tone(report),
@@ -29,7 +29,7 @@ def preempt_card(report: PreemptReport) -> Card:
         rows=in_label_order((*report.rows, *_kueue_victim_rows(report))),
         outlook=" ".join(report.outlook),
         what_to_do=to_do,
-        basis=(_describe_replay(report), *report.limits),
+        footer_sentences=(_describe_replay(report), *report.limits),
     )
 
 
@@ -41,7 +41,7 @@ def _referring_to_table(fix: Fix, report: PreemptReport) -> Fix:
     pods = inflect(len(report.victim_table.pods), "pod", "pods")
     owners = dict.fromkeys(line.workload.key for line in report.victim_table.pods)
     text = f"evicts the {pods} in the table above ({join_few_names(list(owners))})"
-    reference = Row(Label.HARM, text, is_computed=True)
+    reference = Row(Label.HARM, text, is_from_simulation=True)
     rows = (reference if row in repeated else row for row in fix.notes)
     return replace(fix, notes=tuple(dict.fromkeys(rows)))
 
@@ -50,17 +50,17 @@ def _kueue_victim_rows(report: PreemptReport) -> Iterator[Row]:
     """Yield a row with all workloads that Kueue evicts, if they are too many for the verdict."""
     names = [name for _, name, _ in report.evicted_workloads]
     if len(names) > MAX_NAMES_LISTED:
-        yield Row(Label.PREEMPTION, f"evicts {join_all(names)}", is_computed=True)
+        yield Row(Label.PREEMPTION, f"evicts {join_all(names)}", is_from_simulation=True)
 
 
 def _tone(report: PreemptReport) -> Tone:
     """Return how good or bad the verdict is, which gives its colour."""
     if not report.has_pending_pod:
-        return Tone.WAITS if report.left_short else Tone.NEUTRAL
+        return Tone.WAITS if report.bystander_effects else Tone.NEUTRAL
     if report.may_lack_blocking_pods:
         return Tone.WAITS
     if report.solved:  # the evictions may still leave other workloads short of pods
-        return Tone.WAITS if report.left_short else Tone.RIGHT
+        return Tone.WAITS if report.bystander_effects else Tone.RIGHT
     is_undecided = report.not_checked or report.undecided_by or report.is_under_way
     return Tone.WAITS if is_undecided or report.helps_only_some else Tone.WRONG
 
@@ -73,5 +73,5 @@ def _describe_replay(report: PreemptReport) -> str:
         return f"Replayed with {report.scheduler_name}."
     if not admission.replayed_with:
         return "Kueue was not replayed."
-    and_scheduler = f" and {report.scheduler_name}" if admission.nodes_replayed else ""
+    and_scheduler = f" and {report.scheduler_name}" if admission.was_scheduler_replayed else ""
     return f"Replayed with {admission.replayed_with}{and_scheduler}."

@@ -15,5 +15,5 @@ def queues_card(report: QueuesReport) -> Card:
         verdict=report.message,
         tone=Tone.NEUTRAL,
         rows=tuple(Row(Label.NOTE, note) for note in report.notes),
-        basis=(f"Replayed with {report.scheduler_name}.",),
+        footer_sentences=(f"Replayed with {report.scheduler_name}.",),
     )

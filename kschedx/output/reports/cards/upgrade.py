@@ -30,12 +30,12 @@ def rollout_card(report: RolloutReport) -> Card:
     """Return the card of one workload's rollout."""
     rows = report.rows
     to_do = _what_to_do(report)
-    if report.already_pending and not any(fix.is_simulated for fix in report.fixes):
+    if report.already_pending_pod and not any(fix.is_simulated for fix in report.fixes):
         # A pod waits even before the rollout, and no simulated fix helps. Refer to `why` instead.
-        text = f"{report.already_pending} is Pending even now, so solve that first"
-        command = kschedx("why", report.already_pending)
+        text = f"{report.already_pending_pod} is Pending even now, so solve that first"
+        command = kschedx("why", report.already_pending_pod)
         rows += (Row(Label.CHECK, text, lines=(command,)),)
-        to_do = WhatToDo(Fixes(avoid=report.avoid), is_needed=False)
+        to_do = WhatToDo(Fixes(avoid=report.avoid), is_fix_needed=False)
     # A timeline would make a deadlock look certain that needs a hypothetical pod.
     events = () if report.new_pod else report.key_events
     moments = (TimelineEvent(format_duration(event.at_seconds), event.message) for event in events)
@@ -43,11 +43,11 @@ def rollout_card(report: RolloutReport) -> Card:
         verdict=report.message,
         tone=tone_of(report.assessment),
         rows=in_label_order(rows),
-        table=report.assessment.table(report.effects),
+        effect_table=report.assessment.effect_table(report.effects),
         timeline=tuple(moments),
         outlook=report.outlook,
         what_to_do=to_do,
-        basis=(*_describe_duration(report), report.footer, *report.limits),
+        footer_sentences=(*_describe_duration(report), report.footer, *report.limits),
     )
 
 
@@ -56,11 +56,11 @@ def _what_to_do(report: RolloutReport) -> WhatToDo:
     recreates_pods = any(RecreatePods.code in fix.codes for fix in report.fixes)
     is_held = report.outcome is RolloutOutcome.HELD
     has_simulated_fix = any(fix.is_simulated for fix in report.fixes)
-    is_beforehand = has_simulated_fix and not (report.under_way or recreates_pods or is_held)
+    is_beforehand = has_simulated_fix and not (report.is_under_way or recreates_pods or is_held)
     heading = "What to do before the rollout" if is_beforehand else "What to do"
-    fixes = Fixes(report.fixes, report.avoid, report.rejected_fixes, check=report.check)
-    # The lack of a fix is mentioned only if the rollout gets stuck, so that one was `searched` for.
-    return WhatToDo(fixes, heading, is_needed=report.searched)
+    fixes = Fixes(report.fixes, report.avoid, report.rejected_fixes, check=report.check_rows)
+    # The lack of a fix is mentioned only if the rollout gets stuck, so that one was `searched_for_fixes` for.
+    return WhatToDo(fixes, heading, is_fix_needed=report.searched_for_fixes)
 
 
 def _describe_duration(report: RolloutReport) -> Iterator[str]:
@@ -68,7 +68,7 @@ def _describe_duration(report: RolloutReport) -> Iterator[str]:
 
     There is none if a long termination grace period inflates the time, as pods may stop sooner.
     """
-    if report.outcome is RolloutOutcome.COMPLETES and not report.long_grace:
+    if report.outcome is RolloutOutcome.COMPLETES and not report.assumes_long_grace_period:
         yield f"In the simulation, it takes {format_duration(report.worst.seconds)}."
 
 
@@ -76,7 +76,7 @@ def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
     """Return the card of several rollouts. `details` stands for --details."""
     entries, more_entries = _list_entries(report, details=details)
     if report.together:
-        table = report.assessment.table(report.effects)
+        table = report.assessment.effect_table(report.effects)
     else:
         table = effect_table(harmed_effects(report.effects))
     only_doubtful_count = sum(rollout.is_ok_but_for_doubts for rollout in report.rollouts)
@@ -89,12 +89,12 @@ def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
         verdict=report.message,
         tone=tone_of(report.assessment),
         rows=report.shown_rows,
-        table=table,
+        effect_table=table,
         entries=entries,
-        more_entries=more_entries,
+        omitted_entries_text=more_entries,
         outlook=" ".join(filter(None, outlook_sentences)),
         next_question=_next_question(report),
-        basis=(report.footer, *report.limits),
+        footer_sentences=(report.footer, *report.limits),
     )
 
 
@@ -146,7 +146,7 @@ def _entry(rollout: RolloutSummary, key: str, *, details: bool) -> CardEntry:
     title = ": ".join(filter(None, (str(rollout.workload), rollout.cause)))
     if rollout.cause.startswith(f"{rollout.workload} "):  # do not name the workload twice
         title = rollout.cause
-    may_get_stuck = rollout.outcome.finding
+    may_get_stuck = rollout.outcome.is_problem
     step = f"step {rollout.step} of {rollout.steps}: " if may_get_stuck else ""
     text = f"{step}{rollout.details}" if details else ""
     return CardEntry(key, title, text, rollout.rows)
@@ -158,7 +158,7 @@ def _describe_added_node(report: RolloutList) -> Iterator[str]:
     action, helped_count = max(report.room.items(), key=lambda pair: pair[1], default=("", 0))
     if not helped_count:
         return
-    stuck_count = sum(rollout.outcome.finding for rollout in report.rollouts)
+    stuck_count = sum(rollout.outcome.is_problem for rollout in report.rollouts)
     subject = inflect(
         stuck_count, "the stuck rollout", f"{helped_count} of the {stuck_count} stuck rollouts"
     )

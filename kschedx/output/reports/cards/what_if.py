@@ -22,17 +22,17 @@ def what_if_card(report: WhatIfReport, *, details: bool = False) -> Card:
         verdict=report.message,
         tone=tone_of(report.assessment),
         rows=report.rows,
-        table=report.assessment.table(report.effects),
+        effect_table=report.assessment.effect_table(report.effects),
         outlook=report.outlook,
         what_to_do=WhatToDo(
-            Fixes(report.fixes, rejected=report.rejected_fixes), report.heading, is_needed=False
+            Fixes(report.fixes, rejected=report.rejected_fixes), report.heading, is_fix_needed=False
         ),
-        basis=(report.footer, *report.limits),
+        footer_sentences=(report.footer, *report.limits),
     )
     if isinstance(report, NodeCaseList):
         # For --each, a list of the harmed workloads replaces the table of effects.
         entries = tuple(fragile_entries(report, details=details))
-        return replace(card, table=effect_table(()), entries=entries)
+        return replace(card, effect_table=effect_table(()), entries=entries)
     if isinstance(report, ScriptReport):
         return _with_timeline(card, report, details=details)
     return card
@@ -43,7 +43,7 @@ def _with_timeline(card: Card, report: ScriptReport, *, details: bool) -> Card:
 
     If the script has both, the drain is used only if it may get stuck.
     """
-    if report.drain is not None and (report.drain.outcome.finding or report.rollout is None):
+    if report.drain is not None and (report.drain.outcome.is_problem or report.rollout is None):
         inner_card = drain_card(report.drain, details=details)
     elif report.rollout is not None:
         inner_card = rollout_card(report.rollout)

@@ -6,7 +6,7 @@ and only lists any other causes. For all Pending pods, it is an "overview" that 
 With --details, each listed cause gets a card of its own.
 
 An `admission` explains a job that waits for Kueue. `creation_fixes` are the fixes for the workload
-itself, and not for its pods. `finding` says whether there is a problem to report. A pod is `stuck`
+itself, and not for its pods. `finding` says whether there is a problem to report. A pod is `is_stuck_on_node`
 if it has a node but does not start there.
 """
 
@@ -60,15 +60,17 @@ def why_card(report: WhyReport) -> Card:
         verdict=report.message,
         tone=_tone(report),
         rows=fit_rows_to_card(_main_card_rows(report), keep=(Label.PREEMPTION,)),
-        table=effect_table(report.effects),
+        effect_table=effect_table(report.effects),
         entries=entries,
-        more_entries=more_entries,
+        omitted_entries_text=more_entries,
         entries_heading="" if main is None else "Other reasons",
         outlook=" ".join(main.diagnosis.outlook) if main else "",
         also_reported=tuple(statement.text for statement in also_reported),
         what_to_do=None if report.node else _what_to_do(report),  # --node shows no fixes
         next_question=next_question,
-        basis=tuple(filter(None, (report.footer, report.agreement_sentence, *report.limits))),
+        footer_sentences=tuple(
+            filter(None, (report.footer, report.agreement_sentence, *report.limits))
+        ),
     )
 
 
@@ -119,7 +121,11 @@ def other_cards(report: WhyReport) -> Iterator[tuple[Card, AnyExplanation]]:
     for explanation in report.shown_explanations:
         if explanation is not report.featured_explanation:
             rows = in_label_order((*_pod_rows(explanation), *explanation.doubt_rows()))
-            tone = Tone.WRONG if explanation.stuck else situation_tone(explanation.situation)
+            tone = (
+                Tone.WRONG
+                if explanation.is_stuck_on_node
+                else situation_tone(explanation.situation)
+            )
             card = _card_with_fixes(report, explanation.message, explanation, rows)
             yield replace(card, tone=tone), explanation
     for workload in report.faulty_workloads:
@@ -168,7 +174,7 @@ def _numbered_section(
     """
     if fixes is None:
         return None
-    return WhatToDo(fixes, numbers=tuple(report.numbers_of_fixes(fixes)), is_needed=is_needed)
+    return WhatToDo(fixes, numbers=tuple(report.numbers_of_fixes(fixes)), is_fix_needed=is_needed)
 
 
 def workload_fixes(report: WhyReport) -> WhatToDo | None:

@@ -45,7 +45,7 @@ def merge_patch_for(question: DryRunQuestion, live: Value) -> Value:
     apply = ManifestToApply(
         manifest=question.document,
         stored=Version(None, live, Knowledge.WHOLE),
-        last=last,
+        last_applied=last,
         owners=FieldOwners(),
         method=WriteMethod(tool=KUBECTL, mode=ApplyMode.CLIENT_SIDE),
         kind=None,

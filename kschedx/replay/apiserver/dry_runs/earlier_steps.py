@@ -57,7 +57,7 @@ class EarlierSteps(Record):
     deleted: Collection[ObjectName] = ()
     has_changed_object: bool = False
     """Whether a step has changed the very object that the request updates."""
-    ends_refusal: bool = False
+    resolves_refusal: bool = False
     """Whether kschedx's own model refuses the request without the steps, but not after them."""
 
     def resolve_refusal(self, reply: Reply, name: ObjectName) -> bool:
@@ -69,7 +69,7 @@ class EarlierSteps(Record):
             for refusal, step in _STEPS_THAT_END_REFUSAL.items()
             if reply.message_matches(refusal)
         )
-        return self.ends_refusal or self._any_step_matches(patterns, name)
+        return self.resolves_refusal or self._any_step_matches(patterns, name)
 
     def may_resolve_refusal(self, reply: Reply, name: ObjectName) -> bool:
         """Return whether the steps have written anything that the refusal may depend on."""
@@ -97,7 +97,7 @@ class EarlierSteps(Record):
 
     def _any_step_matches(self, patterns: Iterable[str], name: ObjectName) -> bool:
         """Return whether any pattern matches any step. `name` is the refused object."""
-        parts = dict(zip(("kind", "namespace", "name"), map(re.escape, name.parts), strict=True))
+        parts = dict(zip(("kind", "namespace", "name"), map(re.escape, name.as_tuple), strict=True))
         # Only the name of a custom kind has a dot. The pattern "$." matches nothing.
         definition = "CustomResourceDefinition" if "." in name.kind else "$."
         regexes = [re.compile(each.format(**parts, definition=definition)) for each in patterns]

@@ -2,7 +2,7 @@
 
 kschedx does not model webhooks and admission policies, so with `--dry-run=server` it asks the
 cluster. A user's change is first simulated once to collect a `DryRunQuestion` for each write. The
-questions are sent together, and later simulations find the answers in `Snapshot.dry_runs`.
+questions are sent together, and later simulations find the answers in `Snapshot.dry_run_answers`.
 
 A dry run stores nothing, so the server judges each write without the change's earlier steps. A
 failure is therefore either a refusal, or a "doubt" if it may not happen in the real apply, or it is
@@ -52,7 +52,7 @@ from kschedx.replay.apiserver.write import DryRunResult, Stored, Write
 W = TypeVar("W", bound=Workload)
 DryRunVerb = Literal["create", "merge", "apply", "replace", "get"]
 _KUBECTL_MANAGERS: Final = {
-    "apply": KUBECTL.manager,
+    "apply": KUBECTL.field_manager,
     "create": "kubectl-create",
     "merge": CLIENT_SIDE_MANAGER,
     "replace": "kubectl-replace",
@@ -97,7 +97,7 @@ class DryRunQuestion(Struct, frozen=True):
 
     @property
     def key(self) -> bytes:
-        """The key of this question's answer in `Snapshot.dry_runs`."""
+        """The key of this question's answer in `Snapshot.dry_run_answers`."""
         return json.dumps(as_document(self), sort_keys=True, default=str).encode()
 
 
@@ -130,15 +130,15 @@ def dry_run_question_for(
 
     verb = _verb_of(method)
     document = proposal.manifest or proposal.after.document
-    last = proposal.last
-    is_result_exact = proposal.knowledge is Knowledge.WHOLE or is_edit
+    last = proposal.last_applied
+    is_result_exact = proposal.known_fields is Knowledge.WHOLE or is_edit
     if verb == "merge" and proposal.before.document and is_result_exact:
         # The merge has been computed already, so the patch is the difference of the two versions.
         document = proposal.after.document
         last = proposal.before.document
 
-    old = write.before.typed
-    new = write.after.typed
+    old = write.before.typed_object
+    new = write.after.typed_object
     old_templates = templates_of(old) if isinstance(old, PodOwner) else ()
     new_templates = templates_of(new) if isinstance(new, PodOwner) else ()
     with_pod = len(new_templates) == 1 and (
@@ -148,7 +148,9 @@ def dry_run_question_for(
     pod_spec = pod_spec_in(proposal.after.document) if creates_pod else None
 
     tool = method.tool or UNKNOWN_TOOL
-    usual_manager = _KUBECTL_MANAGERS[verb] if tool in (KUBECTL, UNKNOWN_TOOL) else tool.manager
+    usual_manager = (
+        _KUBECTL_MANAGERS[verb] if tool in (KUBECTL, UNKNOWN_TOOL) else tool.field_manager
+    )
     return DryRunQuestion(
         verb=verb,
         document=_as_sent(document, method.added_metadata or {}),
@@ -184,7 +186,7 @@ def question_for_next_pod(write: Write, first: Snapshot) -> DryRunQuestion:
 
 def _pod_with_new_claims(write: Write, first: Snapshot) -> str:
     """Return the name of a StatefulSet's last pod if any of its claims is missing; else empty."""
-    workload = write.after.typed
+    workload = write.after.typed_object
     if not (isinstance(workload, Workload) and workload.claim_templates and workload.replicas):
         return ""
     last_pod = f"{workload.name}-{workload.first_ordinal + workload.replicas - 1}"
@@ -242,17 +244,17 @@ def with_dry_run_answer(
     result = DryRunResult(warnings=reply.warnings)
 
     # If kschedx's own model refuses the pod for the same reason, the server only confirms that.
-    pod_reply = reply if isinstance(write.after.typed, Pod) else answer.pod_reply
+    pod_reply = reply if isinstance(write.after.typed_object, Pod) else answer.pod_reply
     codes = replayed_codes(pod_reply) if pod_reply else frozenset()
     admission_before, admission_now = admissions
-    was_replayed = replay_reproduces_refusal(codes, write.after.typed, admission_before)
-    is_confirmed = replay_reproduces_refusal(codes, write.after.typed, admission_now)
+    was_replayed = replay_reproduces_refusal(codes, write.after.typed_object, admission_before)
+    is_confirmed = replay_reproduces_refusal(codes, write.after.typed_object, admission_now)
     if pod_reply and is_confirmed:
-        result = replace(result, confirmation=_describe_failure(pod_reply))
+        result = replace(result, confirmed_pod_refusal=_describe_failure(pod_reply))
         if pod_reply is reply:  # the written object is the pod itself, so nothing else is to judge
             return replace(write, dry_run=result)
     # If the model refuses the pod only before the earlier steps, then these steps end the refusal.
-    steps_before_pod = replace(earlier, ends_refusal=was_replayed)
+    steps_before_pod = replace(earlier, resolves_refusal=was_replayed)
     if pod_reply is reply:
         earlier = steps_before_pod
 

@@ -11,7 +11,7 @@ and Jobs.
 
 `owners` is what the stored object shows of the last apply. Its `own` has the fields which that
 apply set, and its `server_side` says how it was sent; either is None if unknown. `with_defaults`
-means that `own` also lists the server's defaults. A tool `keeps_releases` if it remembers its
+means that `own` also lists the server's defaults. A tool `remembers_releases` if it remembers its
 previous release, as Helm does.
 """
 
@@ -93,7 +93,7 @@ class ManifestToApply(Record, dict=True):
 
     manifest: Value
     stored: Version
-    last: Value | None
+    last_applied: Value | None
     """The manifest that was applied last, if it is known."""
     owners: FieldOwners
     method: WriteMethod
@@ -106,7 +106,7 @@ class ManifestToApply(Record, dict=True):
 
     @property
     def _lacks_fields(self) -> bool:
-        return self.stored.knowledge is Knowledge.SNAPSHOT_ONLY
+        return self.stored.known_fields is Knowledge.SNAPSHOT_ONLY
 
     @property
     def _tool(self) -> DeployTool:
@@ -117,7 +117,7 @@ class ManifestToApply(Record, dict=True):
         """The name of the field manager that makes this apply; empty if the tool is unknown."""
         if self.method.mode is ApplyMode.SERVER_SIDE and self.method.manager:
             return self.method.manager
-        return self._tool.manager
+        return self._tool.field_manager
 
     @property
     def _known_server_side(self) -> bool | None:
@@ -130,12 +130,12 @@ class ManifestToApply(Record, dict=True):
         if (server_side := self._known_server_side) is not None:
             return server_side
         # Helm 4 applies server-side, which removes fewer fields than a client-side apply.
-        return self._tool.keeps_releases and not self.method.removes_if_owner_unknown
+        return self._tool.remembers_releases and not self.method.removes_if_owner_unknown
 
     @property
     def knows_owners(self) -> bool:
         """Whether it is known which fields the apply removes."""
-        is_recorded = self.last is not None or self._last_spec_fields is not None
+        is_recorded = self.last_applied is not None or self._last_spec_fields is not None
         # kubectl finds what to remove in the object itself. If the whole object has no such record,
         # kubectl removes nothing.
         return is_recorded or (not self._lacks_fields and self._tool is KUBECTL)
@@ -179,7 +179,7 @@ class ManifestToApply(Record, dict=True):
     def _fields_by_other_manager(self) -> dict[str, Fields]:
         """The fields that each manager owns, except the manager that makes this apply."""
         own_names = [self._manager]
-        if self._manager == KUBECTL.manager:
+        if self._manager == KUBECTL.field_manager:
             # kubectl's server-side apply takes over the fields of its client-side apply.
             own_names.append(CLIENT_SIDE_MANAGER)
         by_manager = self._fields_by_manager
@@ -189,7 +189,7 @@ class ManifestToApply(Record, dict=True):
     def _fields_of_others(self) -> Fields:
         """All fields that other managers own, such as the replicas that an autoscaler has set."""
         # If the tool is unknown, the names in managedFields do not show which manager is another.
-        fields = union(self._fields_by_other_manager.values()) if self._tool.manager else {}
+        fields = union(self._fields_by_other_manager.values()) if self._tool.field_manager else {}
         # `owners.others` has the spec's fields of everybody but the previous apply's manager.
         if (self.kind in APPLIED_WORKLOADS and not self._follows_other_manager) or not fields:
             return fields | {_SPEC: self.owners.others}
@@ -201,7 +201,7 @@ class ManifestToApply(Record, dict=True):
         stops_at_conflicts = (
             self.method.mode is ApplyMode.SERVER_SIDE and not self.method.forces_conflicts
         )
-        is_first_by_kubectl = self.method.tool is KUBECTL and self.last is None
+        is_first_by_kubectl = self.method.tool is KUBECTL and self.last_applied is None
         if not (stops_at_conflicts and is_first_by_kubectl):
             return False
         previous_manager = server_side_manager_of(self.stored.document)
@@ -213,8 +213,8 @@ class ManifestToApply(Record, dict=True):
 
         The snapshot may be older than the last manifest, so the fields of both count.
         """
-        if self.last is not None:
-            fields = fields_of(self.last, self._schema)
+        if self.last_applied is not None:
+            fields = fields_of(self.last_applied, self._schema)
         else:
             fields = dict(self._fields_by_manager.get(self._manager, {}))
         # An apply cannot remove the status, or metadata such as the name and the uid.
@@ -224,14 +224,14 @@ class ManifestToApply(Record, dict=True):
             key: metadata[key] for key in metadata if key[2:] in WRITABLE_METADATA
         }
         if self.kind is not None:
-            in_last_manifest = fields.get(_SPEC, {}) if self.last is not None else {}
+            in_last_manifest = fields.get(_SPEC, {}) if self.last_applied is not None else {}
             fields[_SPEC] = union([self._removable_spec_fields(), in_last_manifest])
         return union([fields, self._assumed_applied_fields()])
 
     def _removable_spec_fields(self) -> Fields:
         """Return the fields of the stored spec that a manifest has set, or is assumed to have."""
         live_spec = self.stored.document.get("spec") or {}
-        schema = self._schema.of("spec")
+        schema = self._schema.field_schema("spec")
         owned = self._last_spec_fields
         # After a client-side upgrade by Helm, the fields come from managedFields. That also lists
         # the server's defaults, and does not list the single keys of a map such as nodeSelector.
@@ -241,12 +241,12 @@ class ManifestToApply(Record, dict=True):
         if self.kind not in APPLIED_WORKLOADS:
             return owned or {}
 
-        removes_omitted = self._tool.keeps_releases or self.method.removes_if_owner_unknown
-        if owned is None and self.last is None and removes_omitted:
+        removes_omitted = self._tool.remembers_releases or self.method.removes_if_owner_unknown
+        if owned is None and self.last_applied is None and removes_omitted:
             # Nothing shows who has set what, so assume that nearly every field is from a manifest.
             owned = without_values(fields_of(live_spec, schema), live_spec, _NOT_FROM_MANIFESTS)
             includes_defaults = True
-        keeps_defaults = self.last is not None or not self.method.removes_if_owner_unknown
+        keeps_defaults = self.last_applied is not None or not self.method.removes_if_owner_unknown
         if owned and includes_defaults and keeps_defaults:
             owned = without_values(owned, live_spec, _SERVER_DEFAULTS)
         return owned or {}
@@ -263,7 +263,7 @@ class ManifestToApply(Record, dict=True):
         is_from_last_applied_annotation = owners.server_side is False and not owners.with_defaults
         # `owners.by` is set if a deploy tool, such as Argo CD, has made the last apply.
         continues_server_side = self._is_server_side and owners.server_side and not owners.by
-        if (is_from_last_applied_annotation and self.last is None) or continues_server_side:
+        if (is_from_last_applied_annotation and self.last_applied is None) or continues_server_side:
             return owners.own
         return None
 
@@ -281,7 +281,7 @@ class ManifestToApply(Record, dict=True):
             return {}
         stored = self.stored.document
         if issubclass(self.kind, CustomResource):
-            removes_all = self.method.removes_if_owner_unknown and self.last is None
+            removes_all = self.method.removes_if_owner_unknown and self.last_applied is None
             shape = {"spec": shape_of(self.kind.group, self.kind.kind)}
             return _replaced_pod_settings(shape, stored, self.manifest, removes_all=removes_all)
         live = {key: value for key, value in stored.items() if key not in NON_CONTENT_FIELDS}
@@ -318,12 +318,14 @@ class ManifestToApply(Record, dict=True):
             yield InvalidField(path, why, fault=ValidationFault.CONFLICT)
 
         has_owner_data = (
-            self._fields_by_manager or self._last_spec_fields is not None or self.last is not None
+            self._fields_by_manager
+            or self._last_spec_fields is not None
+            or self.last_applied is not None
         )
         if self._tool is KUBECTL and not (has_owner_data or self.overwrites):
             # Any changed field may belong to someone else. The first one is enough for a warning.
             stored_spec = self.stored.document.get("spec")
-            whole_spec = {_SPEC: fields_of(stored_spec, self._schema.of("spec"))}
+            whole_spec = {_SPEC: fields_of(stored_spec, self._schema.field_schema("spec"))}
             changed = next(self._overwritten_paths(whole_spec), None)
             if changed is not None:
                 why = "may belong to another client, and then the apply needs --force-conflicts"

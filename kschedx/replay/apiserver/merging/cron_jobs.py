@@ -31,7 +31,7 @@ def with_marked_template(new: PodOwner, proposal: Proposal, cluster: Snapshot) -
 
     `proposal` is the write that has produced `new`, and has the stored CronJob.
     """
-    old = proposal.before.typed
+    old = proposal.before.typed_object
     if not isinstance(old, PodOwner):
         return with_start_in_template(new, cluster, is_draft=proposal.may_replace_variables)
     fields = _changed_fields(old, new, proposal, cluster)
@@ -50,7 +50,7 @@ def _changed_fields(
     old: PodOwner, new: PodOwner, proposal: Proposal, cluster: Snapshot
 ) -> list[str]:
     """Return the names of the fields in which the two pod templates are known to differ."""
-    if proposal.knowledge is not Knowledge.SNAPSHOT_ONLY or proposal.manifest is None:
+    if proposal.known_fields is not Knowledge.SNAPSHOT_ONLY or proposal.manifest is None:
         before = template_in(old, proposal.before.document) or {}
         after = template_in(new, proposal.after.document) or {}
         return changed_fields(before, after)

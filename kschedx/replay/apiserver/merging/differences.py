@@ -92,7 +92,9 @@ def _differences_in_mapping(
         new_value = new.get(key)
         # An empty string equals no value in a field, but not in a map such as the labels.
         if schema.is_map or old_value not in ("", None) or new_value not in ("", None):
-            yield from _differences(old_value, new_value, schema.of(key), (*path, str(key)))
+            yield from _differences(
+                old_value, new_value, schema.field_schema(key), (*path, str(key))
+            )
 
 
 def _are_scalars(*values: Any) -> bool:
@@ -113,15 +115,17 @@ def _differences_in_list(
         for key in old_items | new_items:
             item_path = (*path, f"[{key[0]}]")
             yield from _differences_in_item(
-                old_items.get(key), new_items.get(key), schema.item, item_path
+                old_items.get(key), new_items.get(key), schema.item_schema, item_path
             )
         old_order = [key for key in old_items if key in new_items]
         new_order = [key for key in new_items if key in old_items]
-        if schema.item.type in _ORDERED_ITEM_TYPES and old_order != new_order:
+        if schema.item_schema.type in _ORDERED_ITEM_TYPES and old_order != new_order:
             yield FieldChange(path, [key[0] for key in old_order], [key[0] for key in new_order])
     elif not _are_scalars(*old, *new):
         for index, (old_item, new_item) in enumerate(zip_longest(old, new)):
-            yield from _differences_in_item(old_item, new_item, schema.item, (*path, f"[{index}]"))
+            yield from _differences_in_item(
+                old_item, new_item, schema.item_schema, (*path, f"[{index}]")
+            )
     elif old != new:
         yield FieldChange(path, old or None, new or None)
 

@@ -49,7 +49,9 @@ def merge_manifest(new: Any, live: Any, schema: Schema, *, client_side: bool) ->
         if not client_side and (empty := _EMPTY_VALUES.get(schema.type)) is not None:
             new = {key: empty if value is None else value for key, value in new.items()}
         merged = {
-            key: merge_manifest(value, stored.get(key), schema.of(key), client_side=client_side)
+            key: merge_manifest(
+                value, stored.get(key), schema.field_schema(key), client_side=client_side
+            )
             for key, value in new.items()
         }
         keeps_stored_keys = schema.options.isdisjoint(
@@ -75,17 +77,19 @@ def without_ignored_nulls(new: Any, live: Any, schema: Schema) -> Any:
     if isinstance(new, dict):
         stored = live if isinstance(live, dict) else {}
         return {
-            key: without_ignored_nulls(value, stored.get(key), schema.of(key))
+            key: without_ignored_nulls(value, stored.get(key), schema.field_schema(key))
             for key, value in new.items()
             if value is not None or key in stored
         }
     if not isinstance(new, list):
         return new
     if not isinstance(live, list):
-        return [without_ignored_nulls(item, None, schema.item) for item in new]
+        return [without_ignored_nulls(item, None, schema.item_schema) for item in new]
     stored_items = by_merge_key(live, schema) if schema.merges_items(client_side=True) else {}
     return [
-        without_ignored_nulls(item, stored_items[key], schema.item) if key in stored_items else item
+        without_ignored_nulls(item, stored_items[key], schema.item_schema)
+        if key in stored_items
+        else item
         for key, item in by_merge_key(new, schema).items()
     ]
 
@@ -98,7 +102,7 @@ def merge_strategic(patch: Any, live: Any, schema: Schema) -> Any:
     if isinstance(patch, dict):
         stored = live if isinstance(live, dict) and "replace" not in schema.options else {}
         merged = {
-            key: merge_strategic(value, stored.get(key), schema.of(key))
+            key: merge_strategic(value, stored.get(key), schema.field_schema(key))
             for key, value in patch.items()
         }
         return {key: value for key, value in {**stored, **merged}.items() if value is not None}
@@ -108,7 +112,7 @@ def merge_strategic(patch: Any, live: Any, schema: Schema) -> Any:
         return _merge_as_set(patch, live)
     stored_items = by_merge_key(live, schema)
     patched_items = {
-        key: merge_strategic(item, stored_items.get(key), schema.item)
+        key: merge_strategic(item, stored_items.get(key), schema.item_schema)
         for key, item in by_merge_key(patch, schema).items()
     }
     # The items are merged already. The last step only puts them in the order of an apply.
@@ -140,7 +144,9 @@ def _merge_keyed_list(
         if client_side and existing is None:
             merged[key] = item  # A new item is stored as it is written, even with its nulls.
         else:
-            merged[key] = merge_manifest(item, existing, schema.item, client_side=client_side)
+            merged[key] = merge_manifest(
+                item, existing, schema.item_schema, client_side=client_side
+            )
     if client_side and list(merged.values()) != live:
         merged = _group_by_first_key(merged)
     return _with_unmentioned_items(merged, stored)
@@ -223,7 +229,7 @@ def remove_dropped_fields(
 
 def _schema_of_part(schema: Schema, key: str) -> Schema:
     """Return the schema of the field or the list item that a key of managedFields names."""
-    return schema.of(key[2:]) if key.startswith("f:") else schema.item
+    return schema.field_schema(key[2:]) if key.startswith("f:") else schema.item_schema
 
 
 def expand_atomic_maps(fields: Fields, live: Any, schema: Schema) -> Fields:

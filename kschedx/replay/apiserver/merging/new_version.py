@@ -49,11 +49,11 @@ def propose_version(
     if method.tool is KUBECTL and method.mode is ApplyMode.CLIENT_SIDE:
         document = with_last_applied(document, manifest)
     proposal = Proposal(
-        named=named,
+        requested_object=named,
         before=stored,
-        after=Version(None, document, stored.knowledge if apply else Knowledge.WHOLE),
-        last=last,
-        knows_owners=apply is None or apply.knows_owners,
+        after=Version(None, document, stored.known_fields if apply else Knowledge.WHOLE),
+        last_applied=last,
+        knows_field_owners=apply is None or apply.knows_owners,
         method=method,
     )
     return proposal, apply
@@ -61,11 +61,11 @@ def propose_version(
 
 def _mergeable_part(manifest: Value, stored: Version, last: Value | None) -> Value:
     """Return the part of a manifest that can be merged into what is known of the object."""
-    old = stored.typed
+    old = stored.typed_object
     if isinstance(old, Pod) and last is not None and last.get("spec") == manifest.get("spec"):
         # Keep the stored spec, to which admission has added values.
         return manifest | {"spec": stored.document.get("spec")}
-    if stored.knowledge is not Knowledge.SNAPSHOT_ONLY or not isinstance(old, APPLIED_WORKLOADS):
+    if stored.known_fields is not Knowledge.SNAPSHOT_ONLY or not isinstance(old, APPLIED_WORKLOADS):
         return manifest
     spec = as_saved(typed_without_defaults(manifest, type(old)), manifest.get("spec") or {}, old)
     return manifest | {"spec": spec}

@@ -57,7 +57,7 @@ def _follow_directives(live: dict[str, Any], patch: dict[str, Any], schema: Sche
     _follow_top_level_directives(live, patch)
     for name, patch_part in patch.items():
         stored = live.get(name)
-        part_schema = schema.of(name)
+        part_schema = schema.field_schema(name)
         if isinstance(patch_part, dict):
             _follow_directives(stored if isinstance(stored, dict) else {}, patch_part, part_schema)
         elif isinstance(patch_part, list) and part_schema.merges_items(client_side=True):
@@ -106,7 +106,7 @@ def _follow_directives_in_list(
             live[:] = [live_item for live_item in live if live_item not in matches]
             continue
         stored = matches[0] if matches else {}
-        _follow_directives(stored, item, schema.item)
+        _follow_directives(stored, item, schema.item_schema)
         # `merge_strategic` pairs items by all their keys, so make the other keys agree.
         for key in other_keys:
             if (value := item.get(key, stored.get(key))) is not None:

@@ -80,7 +80,9 @@ def update_of_saved(
     """
 
     def saved_specs(old: Object, new: Object) -> tuple[Value, Value]:
-        if cluster.lacks_switches:  # The file is from an older kschedx, which saved less.
+        if (
+            cluster.lacks_injector_annotations
+        ):  # The file is from an older kschedx, which saved less.
             old = apply_older_allow_list(old)
             new = apply_older_allow_list(new)
         return _saved_spec(old), _saved_spec(new)

@@ -64,7 +64,7 @@ class KnownObjects:
         """Record `manifest` as the one that `tool` has applied last for an object."""
         self._last_manifests[name] = {
             **self._last_manifests.get(name, {}),
-            tool.manager if tool else "": manifest,
+            tool.field_manager if tool else "": manifest,
         }
 
     def disown(self, name: ObjectName, spec_fields: Iterable[str]) -> None:
@@ -90,7 +90,7 @@ class KnownObjects:
     @property
     def _names(self) -> set[ObjectName]:
         """The objects that were written or learned, and those in the input that have no type."""
-        untyped = (ObjectName(*key) for key in self._first.unread_objects)
+        untyped = (ObjectName(*key) for key in self._first.untyped_objects)
         return {*self._written, *self._learned, *untyped}
 
     def names_of(self, kind: str) -> list[ObjectName]:
@@ -101,7 +101,7 @@ class KnownObjects:
         """Return an object of a kind that snapshots do not hold; NO_VERSION if it is not known."""
         if name in self._written:
             return self._written[name]
-        document = self._learned.get(name) or self._first.unread_object(*name.parts)
+        document = self._learned.get(name) or self._first.untyped_object(*name.as_tuple)
         return NO_VERSION if document is None else Version(None, document, Knowledge.WHOLE)
 
     def version_of(self, item: Object) -> Version:
@@ -110,8 +110,10 @@ class KnownObjects:
         name = ObjectName.of(item)
         type_meta = {"apiVersion": kind.api_version, "kind": kind.kind}
         if name in self._written:
-            known = replace(self._written[name], typed=item)
-        elif (original := self._learned.get(name) or self._first.original(item)) is not None:
+            known = replace(self._written[name], typed_object=item)
+        elif (
+            original := self._learned.get(name) or self._first.original_document(item)
+        ) is not None:
             known = Version(item, type_meta | original, Knowledge.WHOLE)
         else:
             known = NO_VERSION
@@ -119,8 +121,8 @@ class KnownObjects:
             return self.snapshot_version_of(item)
         if isinstance(item, APPLIED_WORKLOADS):
             # All API versions of a built-in workload are taken to have the same fields.
-            return known if kind.custom else replace(known, document=known.document | type_meta)
-        if kind.custom or known.document["apiVersion"] == kind.api_version:
+            return known if kind.is_custom else replace(known, document=known.document | type_meta)
+        if kind.is_custom or known.document["apiVersion"] == kind.api_version:
             return self._with_later_changes(known, item) or self.snapshot_version_of(item)
         return self.snapshot_version_of(item)
 
@@ -144,10 +146,10 @@ class KnownObjects:
         )
         return None if document is None else replace(known, document=document)
 
-    def owners(self, name: ObjectName, known: Version) -> FieldOwners:
+    def field_owners(self, name: ObjectName, known: Version) -> FieldOwners:
         """Return which tool has applied an object, and who owns which of its fields."""
-        item = known.typed or metadata_of(known.document)
-        has_all_fields = known.knowledge is Knowledge.WHOLE
+        item = known.typed_object or metadata_of(known.document)
+        has_all_fields = known.known_fields is Knowledge.WHOLE
         owners = field_owners_in(item, known.document if has_all_fields else None)
         # `own` has the fields that the last apply has set, and is None if they are unknown.
         if name in self._last_manifests and owners.own is not None:
@@ -162,11 +164,11 @@ class KnownObjects:
         self, name: ObjectName, known: Version, tool: DeployTool | None, owners: FieldOwners
     ) -> Value | None:
         """Return the manifest that a tool has applied last for an object; None if it is unknown."""
-        if applied := self._last_manifests.get(name, {}).get(tool.manager if tool else ""):
+        if applied := self._last_manifests.get(name, {}).get(tool.field_manager if tool else ""):
             return applied
         # A client-side apply leaves its manifest in an annotation, unless the tool keeps its own
         # releases, as Helm does. `server_side` is None if unknown, and so is `tool`.
-        is_client_side = owners.server_side is False and not owners.deploy_tool.keeps_releases
+        is_client_side = owners.server_side is False and not owners.deploy_tool.remembers_releases
         if tool is KUBECTL or (tool is None and is_client_side):
             return decode_annotation(metadata_of(known.document), LAST_APPLIED, dict)
         return None

@@ -129,7 +129,9 @@ class Revisions:
         If the input lacks some, the revision's name in an annotation stands for them.
         """
         template: Value = as_document(template_of_revision(revision))
-        whole_spec = value_at(self._first.original(revision), f"{revision.spec_path}.template.spec")
+        whole_spec = value_at(
+            self._first.original_document(revision), f"{revision.spec_path}.template.spec"
+        )
         if whole_spec:
             return template | {"spec": whole_spec}
         add_start_settings(template.get("spec", {}), revision)
@@ -237,7 +239,7 @@ class Revisions:
         if not self._has_history(item):
             return None
         after = digest_of_unsaved_fields(item, proposal.after.document.get("spec"))
-        if proposal.knowledge is not Knowledge.SNAPSHOT_ONLY:
+        if proposal.known_fields is not Knowledge.SNAPSHOT_ONLY:
             return after
         if proposal.manifest is not None:
             # An apply keeps the fields that others have set, such as with `kubectl set env`.
@@ -279,8 +281,8 @@ def _may_remove_more(proposal: Proposal) -> bool:
         proposal.manifest is not None and proposal.method.mode is not ApplyMode.CLIENT_SIDE
     )
     managed_fields = value_at(proposal.before.document, "metadata.managedFields")
-    is_recorded = proposal.last is not None or managed_fields
-    is_from_dump = proposal.knowledge is Knowledge.WHOLE
+    is_recorded = proposal.last_applied is not None or managed_fields
+    is_from_dump = proposal.known_fields is Knowledge.WHOLE
     return is_from_dump and may_be_server_side and not is_recorded
 
 

@@ -28,15 +28,15 @@ class Knowledge(Enum):
 class Version(Record):
     """One state of an object, in its two forms."""
 
-    typed: Object | None = None
+    typed_object: Object | None = None
     """The object with the fields that kschedx reads; None if it is absent or has no such form."""
     document: Value = field(default_factory=dict)
     """The object as plain JSON values; empty if it is absent or not known."""
-    knowledge: Knowledge = Knowledge.NOTHING
+    known_fields: Knowledge = Knowledge.NOTHING
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
-        return f"Version({self.knowledge.name})"
+        return f"Version({self.known_fields.name})"
 
 
 NO_VERSION: Final = Version()

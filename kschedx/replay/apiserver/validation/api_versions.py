@@ -21,7 +21,7 @@ def refusal_if_not_served(version: str, kind: str, release: Release) -> InvalidF
     minor = min(max(release.minor, OLDEST_MINOR), NEWEST_MINOR)
     served = served_kinds(minor)
     known_kind = kind_of(version, kind)
-    if (version, kind) in served or is_custom(version) or (known_kind and known_kind.custom):
+    if (version, kind) in served or is_custom(version) or (known_kind and known_kind.is_custom):
         return None
 
     group = version.rpartition("/")[0]

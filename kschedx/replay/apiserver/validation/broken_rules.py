@@ -47,7 +47,7 @@ def broken_rules(
     is_custom_resource = is_custom(version) and ".openshift.io/" not in version
     name_rule = _CUSTOM_RESOURCE_NAME_RULE if is_custom_resource else _ANY_NAME_RULE
     for rule in (name_rule, *METADATA_RULES):
-        for violation in rule.problems(document):
+        for violation in rule.violations(document):
             yield rule, violation
 
 
@@ -76,17 +76,17 @@ def _violations_in(
         for index, item in enumerate(value):
             # The server decodes a null in a list as an empty item.
             decoded = {} if item is None else item
-            yield from _violations_in(decoded, schema.item, (*segments, index), minor)
+            yield from _violations_in(decoded, schema.item_schema, (*segments, index), minor)
     elif schema.fields:
         for rule in _rules_for_type(schema.type, minor):
-            for violation in rule.problems(value):
+            for violation in rule.violations(value):
                 why = violation.why
                 if not rule.holds_always:
                     why += f" in Kubernetes 1.{minor}"
                 yield rule, replace(violation, segments=(*segments, *violation.segments), why=why)
         for key, child in value.items():
             if child is not None and (schema.type, key) not in NOT_VALIDATED:
-                yield from _violations_in(child, schema.of(key), (*segments, key), minor)
+                yield from _violations_in(child, schema.field_schema(key), (*segments, key), minor)
 
 
 @cache
@@ -108,7 +108,9 @@ def _generated_rules() -> Mapping[str, list[ValidationRule]]:
         elif rule_kind == "name":
             rule = TextRule(path, formats.NAME_FORMATS[argument])
         rule = replace(
-            rule, since=int(first_minor or rule.since), until=int(last_minor or rule.until)
+            rule,
+            since_minor=int(first_minor or rule.since_minor),
+            until_minor=int(last_minor or rule.until_minor),
         )
         rules.setdefault(type_name, []).append(rule)
     return rules

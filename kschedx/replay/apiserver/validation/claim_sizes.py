@@ -42,7 +42,7 @@ def refused_sizes(
     `old` is the previous version of the claim, or None for a new claim. `knowledge` says which of
     its fields are known.
     """
-    for why in _limit_and_quota_refusals(admission.claim(new), admission):
+    for why in _limit_and_quota_refusals(admission.admit_claim(new), admission):
         yield InvalidField(SIZE_FIELD, f"is not allowed: {why}")
     if old is not None:
         yield from _refused_resize(old, new, admission, knowledge)
@@ -99,7 +99,7 @@ def _refused_resize(
     sizes = f"from {old_requests['storage']} to {new_requests['storage']}"
     is_manifest = knowledge is Knowledge.MANIFEST_ONLY
     # A manifest may omit the class, and then the claim has got the cluster's default.
-    class_name = storage_class_name(admission.claim(old) if is_manifest else old)
+    class_name = storage_class_name(admission.admit_claim(old) if is_manifest else old)
     storage_class = snapshot.get(StorageClass, class_name)
     # A claim that was written by hand has no uid and no status, so its volumeName has to suffice.
     is_bound = old.status.phase == "Bound" or (old.spec.volume_name and not old.metadata.uid)
@@ -111,12 +111,12 @@ def _refused_resize(
     elif new_size < old_size:
         # Since 1.32, RecoverVolumeExpansionFailure is on by default. It lets a user lower the
         # request again, as long as it stays above the size that the volume really has.
-        can_recover = admission.server.since(32)
+        can_recover = admission.release.is_at_least(32)
         if not (can_recover and 0 < storage_nano(old.status.capacity) < new_size):
             yield InvalidField(SIZE_FIELD, f"cannot shrink {sizes}", NEW_CLAIM_ADVICE)
     elif storage_class is None:
         if class_name:
-            is_certain = snapshot.read(StorageClass)  # else the input just lacks the classes
+            is_certain = snapshot.was_read(StorageClass)  # else the input just lacks the classes
             why = f"StorageClass {class_name} does not exist"
         else:
             # If a mere manifest omits the class, the real claim may have got a default one.

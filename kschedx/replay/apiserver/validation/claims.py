@@ -47,14 +47,14 @@ def refused_in_claim(
     proposal: Proposal, cluster: Snapshot, release: Release
 ) -> Iterator[InvalidField]:
     """Yield the refusals and doubts for a claim that is created or updated."""
-    old = proposal.before.typed
-    new = proposal.after.typed
+    old = proposal.before.typed_object
+    new = proposal.after.typed_object
     assert isinstance(new, PersistentVolumeClaim)
     assert isinstance(old, PersistentVolumeClaim | None)
     # The specs of the previous and of the new manifest, as far as these are known.
-    manifests = (proposal.last, proposal.manifest)
+    manifests = (proposal.last_applied, proposal.manifest)
     specs = [manifest.get("spec") or {} for manifest in manifests if manifest]
-    if old is not None and proposal.knowledge is Knowledge.MANIFEST_ONLY:
+    if old is not None and proposal.known_fields is Knowledge.MANIFEST_ONLY:
         old = _as_bound(old)
         # A dataSourceRef that the server has filled in stays, because no manifest has set it.
         if new.spec.data_source_ref is None and not specs[0].get("dataSourceRef"):
@@ -66,11 +66,11 @@ def refused_in_claim(
             new.spec, data_source=old.spec.data_source, data_source_ref=old.spec.data_source_ref
         )
         new = replace(new, spec=with_old_sources)
-    change = SpecChange(old, _without_unknown_source(new), proposal.knowledge)
+    change = SpecChange(old, _without_unknown_source(new), proposal.known_fields)
     yield from _refused_in_spec(change, Admission(cluster, release))
     yield from _refused_class_annotation(old, new)
     # In an old snapshot file, it may be unknown which fields the last apply has set.
-    if old is not None and cluster.may_lack_fields and not proposal.knows_owners:
+    if old is not None and cluster.may_lack_fields and not proposal.knows_field_owners:
         yield from _doubt_about_omitted_field(old, specs[-1])
 
 
@@ -139,8 +139,8 @@ def _refused_in_spec(update: SpecChange, admission: Admission) -> Iterator[Inval
             "spec.accessModes", f"cannot have other modes beside {READ_WRITE_ONCE_POD}"
         )
     if old is not None and old.spec != new.spec:
-        yield from _immutable_field_changes(update, admission.server.minor)
-    yield from refused_sizes(old, new, admission, knowledge=update.knowledge)
+        yield from _immutable_field_changes(update, admission.release.minor)
+    yield from refused_sizes(old, new, admission, knowledge=update.known_fields)
 
 
 def _immutable_field_changes(update: SpecChange, minor: int) -> Iterator[InvalidField]:
@@ -158,7 +158,7 @@ def _immutable_field_changes(update: SpecChange, minor: int) -> Iterator[Invalid
         names.add("dataSource")
     if update.new.spec.data_source_ref:
         names.add("dataSourceRef")
-    if update.knowledge is Knowledge.MANIFEST_ONLY:
+    if update.known_fields is Knowledge.MANIFEST_ONLY:
         # These may be set once, and the cluster may have done that.
         names |= {"storageClassName", "volumeName"}
     wait_until_bound = RefusalAdvice("Keep the old value until the claim is bound")

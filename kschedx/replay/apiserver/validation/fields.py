@@ -21,7 +21,7 @@ from kschedx.model.api.validation import format_path
 from kschedx.model.snapshot.admission.field_sets import merge_key_values
 from kschedx.replay.apiserver.validation.rules import RuleViolation, Segments
 
-_METADATA: Final = schema_of("v1", "Pod").of("metadata")
+_METADATA: Final = schema_of("v1", "Pod").field_schema("metadata")
 _ACCEPTED_TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
     "string": ("a string", (str,)),
     "byte": ("a string", (str,)),
@@ -79,7 +79,7 @@ class SchemaCheck:
             if schema is ANY:  # no schema is known, as for a custom kind
                 yield key, self._check(member, _METADATA if key == "metadata" else ANY, path)
             elif schema.is_map or key in schema.fields:
-                yield key, self._check(member, schema.of(key), path)
+                yield key, self._check(member, schema.field_schema(key), path)
             else:
                 self.unknown.append(self._unknown_field(path, member, schema))
 
@@ -121,7 +121,7 @@ class SchemaCheck:
         if schema.is_list:
             self.repeated += _repeated_items(value, schema, segments)
             return [
-                self._check(item, schema.item, (*segments, index))
+                self._check(item, schema.item_schema, (*segments, index))
                 for index, item in enumerate(value)
             ]
         if isinstance(value, dict):
@@ -149,7 +149,7 @@ def _repeated_items(
         key_names = join_all(schema.keys) if schema.keys else "value"
         why = f"has the same {key_names} as item {last_index}, which a server-side apply refuses"
         # Of two variables with one name, a container gets the later one.
-        is_superfluous = schema.item.type == "EnvVar" or items[index] == items[last_index]
+        is_superfluous = schema.item_schema.type == "EnvVar" or items[index] == items[last_index]
         yield RuleViolation((*segments, index), why, is_superfluous=is_superfluous)
 
 
@@ -193,7 +193,7 @@ def _fits(value: Any, schema: Schema) -> bool:
     if _describe_wrong_type(value, schema):
         return False
     if schema.is_list:
-        return all(_fits(item, schema.item) for item in value)
+        return all(_fits(item, schema.item_schema) for item in value)
     return not isinstance(value, dict) or schema.is_map or value.keys() <= set(schema.fields)
 
 
@@ -265,7 +265,11 @@ def _mappings_on_path(document: Any, schema: Schema, path: Segments) -> list[_Pl
     place = _Place((), document, schema)
     places = [place]
     for segment in path:
-        child_schema = place.schema.item if place.schema.is_list else place.schema.of(str(segment))
+        child_schema = (
+            place.schema.item_schema
+            if place.schema.is_list
+            else place.schema.field_schema(str(segment))
+        )
         place = _Place((*place.segments, segment), place.value[segment], child_schema)
         places.append(place)
     return [place for place in places if not place.schema.is_list]
@@ -275,7 +279,7 @@ def _has_room_for(key: str, place: _Place, fits: Callable[[Schema], bool]) -> bo
     """Return whether a place has an unset field `key` whose type fits the misplaced value."""
     if key not in place.schema.fields or key in (place.value or ()):
         return False
-    return fits(place.schema.of(key))
+    return fits(place.schema.field_schema(key))
 
 
 def _child_places(place: _Place, *, may_add: bool) -> Iterator[_Place]:
@@ -287,9 +291,9 @@ def _child_places(place: _Place, *, may_add: bool) -> Iterator[_Place]:
         return
     for key in place.schema.fields:
         child = place.value.get(key)
-        child_schema = place.schema.of(key)
+        child_schema = place.schema.field_schema(key)
         if child_schema.is_list:
             if isinstance(child, list) and len(child) == 1 and isinstance(child[0], dict):
-                yield _Place((*place.segments, key, 0), child[0], child_schema.item)
+                yield _Place((*place.segments, key, 0), child[0], child_schema.item_schema)
         elif isinstance(child, dict) or (may_add and child is None):
             yield _Place((*place.segments, key), child, child_schema)

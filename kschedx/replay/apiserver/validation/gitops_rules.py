@@ -52,7 +52,7 @@ class GitOpsRules(Record):
             if not isinstance(part, dict):
                 continue
             for rule in self.rules:
-                for violation in rule.problems(part):
+                for violation in rule.violations(part):
                     yield replace(violation, segments=(*segments, *violation.segments))
 
 
@@ -67,7 +67,7 @@ class Present(ValidationRule):
         for name in self.names.split():
             for segments, field_value in values_at(value, f"{self.path}.{name}".lstrip(".")):
                 if field_value is None:
-                    yield RuleViolation(segments, "is required", is_absence=True)
+                    yield RuleViolation(segments, "is required", is_missing_field=True)
 
 
 def _format(description: str, pattern: str) -> StringFormat:
@@ -181,7 +181,7 @@ class _ForSingleSource(ValidationRule):
         source = value.get("source")
         if source is None or value.get("sources") or value.get("sourceHydrator"):
             return
-        for violation in self.rule.problems(source):
+        for violation in self.rule.violations(source):
             yield replace(violation, segments=("source", *violation.segments))
 
 
@@ -193,7 +193,7 @@ class _AnyOf(ValidationRule):
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
         if not any(value.get(name) for name in self.names):
             *others, last = self.names
-            yield RuleViolation((), f"needs {', '.join(others)} or {last}", is_absence=True)
+            yield RuleViolation((), f"needs {', '.join(others)} or {last}", is_missing_field=True)
 
 
 def _of_controller(source: str, paths: tuple[str, ...], *rules: ValidationRule) -> GitOpsRules:

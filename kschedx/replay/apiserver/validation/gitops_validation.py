@@ -53,18 +53,18 @@ def faults_in(document: Value) -> list[GitOpsFault]:
     faults = [
         fault
         for fault in faults
-        if not fault.violation.is_absence
+        if not fault.violation.is_missing_field
         or with_wrong_type.isdisjoint((fault.violation.segments, fault.violation.segments[:-1]))
     ]
     # A key such as $patch is an instruction for kustomize.
-    unknown = (field for field in checked.unknown if not field.subject.startswith("$"))
+    unknown = (field for field in checked.unknown if not field.judged_value.startswith("$"))
     faults += (GitOpsFault(field, Consequence.UNKNOWN_FIELD) for field in unknown)
     return _certain_and_distinct(faults)
 
 
 def faults_in_name(document: Value) -> list[GitOpsFault]:
     """Return the fault of an object's name, if the API server refuses that."""
-    violations = TextRule("metadata.name", DNS_SUBDOMAIN).problems(document)
+    violations = TextRule("metadata.name", DNS_SUBDOMAIN).violations(document)
     return _certain_and_distinct(GitOpsFault(each, Consequence.NOT_STORED) for each in violations)
 
 
@@ -120,7 +120,7 @@ def _certain_and_distinct(faults: Iterable[GitOpsFault]) -> list[GitOpsFault]:
     """Return the first fault of each field, unless its value is yet to be filled in."""
     by_field: dict[object, GitOpsFault] = {}
     for fault in faults:
-        subject = fault.violation.subject
+        subject = fault.violation.judged_value
         # A variable inside a list or a mapping cannot change the type of that.
         is_open = not isinstance(subject, dict | list) and (
             is_placeholder(subject) or UNKNOWN_VALUE in str(subject)

@@ -67,13 +67,16 @@ def refused_changes(proposal: Proposal, release: Release) -> Iterator[InvalidFie
     if rules.refused:
         changes += _refused_against_stored(proposal, rules)
         changes += _refused_against_last_manifest(proposal, rules)
-    refusals = [InvalidField.changed(change.path, *_displayed_values(change)) for change in changes]
+    refusals = [
+        InvalidField.of_immutable_change(change.path, *_displayed_values(change))
+        for change in changes
+    ]
     if kind == _CRD:
         refusals += _dropped_versions(proposal.before.document, proposal.after.document)
     # In reverse order, the first refusal of each field overwrites the later ones.
     first_by_field = {refusal.top_field: refusal for refusal in reversed(refusals)}
     for refusal in first_by_field.values():
-        yield _with_advice(refusal, proposal.named.object_name)
+        yield _with_advice(refusal, proposal.requested_object.object_name)
 
 
 def _displayed_values(change: FieldChange) -> Iterator[Any]:
@@ -86,20 +89,20 @@ def _displayed_values(change: FieldChange) -> Iterator[Any]:
 
 def _refused_against_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
     """Yield the refused changes between the stored object and its new version."""
-    old = proposal.before.typed
-    new = proposal.after.typed
+    old = proposal.before.typed_object
+    new = proposal.after.typed_object
     # Claims and Services (`OTHER_APPLIED_KINDS`) have their own rules in claims.py and services.py.
-    if isinstance(new, OTHER_APPLIED_KINDS) or proposal.knowledge is Knowledge.MANIFEST_ONLY:
+    if isinstance(new, OTHER_APPLIED_KINDS) or proposal.known_fields is Knowledge.MANIFEST_ONLY:
         return
     before = proposal.before.document
     after = proposal.after.document
-    if old is not None and new is not None and proposal.knowledge is Knowledge.SNAPSHOT_ONLY:
+    if old is not None and new is not None and proposal.known_fields is Knowledge.SNAPSHOT_ONLY:
         # Compare only the fields that a snapshot file has, or all others would seem to be new.
         before = as_document(apply_allow_list(old))
         after = as_document(apply_allow_list(new))
     # If the merge had to guess which fields are removed, only what the manifest sets is certain.
     is_merge_exact = proposal.manifest is None or (
-        proposal.knowledge is Knowledge.WHOLE and proposal.knows_owners
+        proposal.known_fields is Knowledge.WHOLE and proposal.knows_field_owners
     )
     for change in _refused_between(rules, before, after):
         if is_merge_exact or _is_set_by_manifest(change, proposal):
@@ -108,8 +111,8 @@ def _refused_against_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[
 
 def _is_set_by_manifest(change: FieldChange, proposal: Proposal) -> bool:
     """Return whether a manifest gives a field another value, rather than leaving it out."""
-    is_pod = isinstance(proposal.after.typed, Pod)
-    is_known_unset = proposal.knowledge is Knowledge.WHOLE and not is_pod
+    is_pod = isinstance(proposal.after.typed_object, Pod)
+    is_known_unset = proposal.known_fields is Knowledge.WHOLE and not is_pod
     if change.new is None or (change.old is None and not is_known_unset):
         return False
     if is_pod:  # Admission has added to a pod's lists, such as tolerations.
@@ -119,14 +122,14 @@ def _is_set_by_manifest(change: FieldChange, proposal: Proposal) -> bool:
 
 def _refused_against_last_manifest(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
     """Yield the refused changes since the last manifest, for a partly known stored object."""
-    last = proposal.last
+    last = proposal.last_applied
     manifest = proposal.manifest
-    new = proposal.after.typed
+    new = proposal.after.typed_object
     has_own_rules = isinstance(new, OTHER_APPLIED_KINDS)
-    is_fully_compared = proposal.knowledge is Knowledge.WHOLE and not has_own_rules
+    is_fully_compared = proposal.known_fields is Knowledge.WHOLE and not has_own_rules
     if last is None or manifest is None or is_fully_compared:
         return
-    stored = {} if proposal.knowledge is Knowledge.MANIFEST_ONLY else proposal.before.document
+    stored = {} if proposal.known_fields is Knowledge.MANIFEST_ONLY else proposal.before.document
     # In a claim or a Service, the fields that kschedx's type has are left to the kind's own rules.
     typed_parts: list[Value] = []
     if isinstance(new, OTHER_APPLIED_KINDS):

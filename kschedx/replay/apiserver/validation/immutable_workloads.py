@@ -42,7 +42,7 @@ def immutable_in_workload(
     """Yield a refusal for each immutable field that `update` changes in the workload `before`."""
     if not (isinstance(before, Workload) and isinstance(update.item, Workload)):
         return
-    if BY_TYPE[type(before)].custom:
+    if BY_TYPE[type(before)].is_custom:
         for refusal in update.item.validate_update(before, update.fields, update.template_fields):
             if refusal.needs_recreation:
                 # Prefer a refusal that shows the exact path, with its old and new value.
@@ -68,7 +68,7 @@ def immutable_in_workload(
         if change.path[1] != "template":
             first_by_field.setdefault(change.path[1], change)
     for _, change in sorted(first_by_field.items()):
-        yield InvalidField.changed(change.path, change.old, change.new, RECREATE_ADVICE)
+        yield InvalidField.of_immutable_change(change.path, change.old, change.new, RECREATE_ADVICE)
 
 
 def _refused_changes(
@@ -125,7 +125,9 @@ def _changes_in_field(name: str, update: WorkloadUpdate) -> Iterator[InvalidFiel
         old = _normalized_spec(old_spec).get(name)
         new = _normalized_spec(new_spec).get(name)
         for change in find_refused_changes(old, new, lambda path, action: True, ("spec", name)):
-            yield InvalidField.changed(change.path, change.old, change.new, RECREATE_ADVICE)
+            yield InvalidField.of_immutable_change(
+                change.path, change.old, change.new, RECREATE_ADVICE
+            )
 
 
 def immutable_in_pod(proposal: Proposal, release: Release) -> Iterator[InvalidField]:
@@ -134,7 +136,7 @@ def immutable_in_pod(proposal: Proposal, release: Release) -> Iterator[InvalidFi
     The manifest is compared with the previous one. The stored pod cannot be used for this, because
     admission has changed it.
     """
-    old_spec = value_at(proposal.last, "spec")
+    old_spec = value_at(proposal.last_applied, "spec")
     new_spec = value_at(proposal.manifest, "spec")
     if old_spec is None or new_spec is None or old_spec == new_spec:
         return

@@ -38,11 +38,11 @@ _AFFINITY_TERMS: Final = tuple(
 
 def invalid_label_keys(proposal: Proposal, release: Release) -> list[InvalidField]:
     """Return the label keys for which the server refuses an object, or its new pods."""
-    old = proposal.before.typed
-    new = proposal.after.typed
+    old = proposal.before.typed_object
+    new = proposal.after.typed_object
     if (
         new is None
-        or BY_TYPE[type(new)].custom
+        or BY_TYPE[type(new)].is_custom
         or is_older(release.unsupported_version, OLDEST_MINOR)
     ):
         return []

@@ -99,13 +99,13 @@ def problems_of(
 
     `leaving` are the objects that the tool may delete before it writes this one.
     """
-    new = proposal.after.typed
+    new = proposal.after.typed_object
     problems = list(_update_problems(proposal, cluster, release))
     if new is not None:
         problems += _typed_field_problems(proposal, new, release, is_refused=bool(problems))
     if isinstance(new, Service):
         # A manifest may leave out the namespace, which the request then gives it.
-        metadata = replace(new.metadata, namespace=proposal.named.object_name.namespace)
+        metadata = replace(new.metadata, namespace=proposal.requested_object.object_name.namespace)
         service = replace(new, metadata=metadata)
         problems += taken_node_ports(service, cluster, leaving)
         problems += over_service_quota(service, proposal.after.document, cluster, leaving)
@@ -126,7 +126,7 @@ def problems_of(
             problems.append(as_invalid(violation))
 
     is_stateful_set = proposal.after.document.get("kind") == StatefulSet.kind_name
-    if is_stateful_set and not release.since(_VALIDATES_STATEFUL_SET_TEMPLATES):
+    if is_stateful_set and not release.is_at_least(_VALIDATES_STATEFUL_SET_TEMPLATES):
         # An older server accepts invalid templates, and refuses only the pods and claims.
         return [
             replace(problem, fault=ValidationFault.OF_PODS)
@@ -164,8 +164,8 @@ def _update_problems(
     proposal: Proposal, cluster: Snapshot, release: Release
 ) -> Iterator[InvalidField]:
     """Yield the refused changes to an existing object, and the problems of a claim or a Service."""
-    old = proposal.before.typed
-    new = proposal.after.typed
+    old = proposal.before.typed_object
+    new = proposal.after.typed_object
     if old is not None and proposal.update is not None:
         yield from immutable_in_workload(old, proposal.update, release)
         if old.labels.get(QUEUE_LABEL) and cluster.all(LOCAL_QUEUE.if_loaded):
@@ -173,7 +173,7 @@ def _update_problems(
 
             yield from refused_by_kueue(old, proposal.update.item, cluster)
         return
-    if isinstance(new, Pod) and proposal.last is not None:
+    if isinstance(new, Pod) and proposal.last_applied is not None:
         yield from immutable_in_pod(proposal, release)
         return
     yield from refused_changes(proposal, release)
@@ -190,7 +190,7 @@ def _typed_field_problems(
 
     `is_refused` says whether the update has been found to be refused already.
     """
-    old = None if proposal.knowledge is Knowledge.MANIFEST_ONLY else proposal.before.typed
+    old = None if proposal.known_fields is Knowledge.MANIFEST_ONLY else proposal.before.typed_object
     if isinstance(new, Workload):
         yield from new.validate_gates(release, old)
     if is_refused and isinstance(new, Workload) and proposal.manifest is not None:
@@ -209,7 +209,7 @@ def invalid_settings(item: Object) -> Iterator[InvalidField]:
         yield InvalidField("spec.replicas", "must not be negative")
     if isinstance(item, Workload):
         yield from item.validate()
-    if isinstance(item, Pod | PodOwner) and not BY_TYPE[type(item)].custom:
+    if isinstance(item, Pod | PodOwner) and not BY_TYPE[type(item)].is_custom:
         pod = item if isinstance(item, Pod) else Pod(spec=item.template.spec)
         for refusal in invalid_resources(pod):
             yield InvalidField("", refusal.message, fault=ValidationFault.RESOURCES)
@@ -222,7 +222,7 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
     checks_merged = (
         proposal.manifest is None
         or not proposal.before.document
-        or proposal.knowledge is Knowledge.WHOLE
+        or proposal.known_fields is Knowledge.WHOLE
     )
     document = proposal.after.document if checks_merged else proposal.manifest or {}
     violations = _violations_in(document, release)
@@ -234,9 +234,9 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
 
     reported_paths = set()
     for violation in violations:
-        if violation.is_absence and not proposal.has_all_fields:
+        if violation.is_missing_field and not proposal.has_all_fields:
             continue
-        if proposal.may_replace_variables and is_placeholder(violation.subject):
+        if proposal.may_replace_variables and is_placeholder(violation.judged_value):
             continue
         is_new = (violation.segments, violation.why) not in old_violations
         if is_new and violation.segments not in reported_paths:

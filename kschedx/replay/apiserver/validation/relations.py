@@ -4,7 +4,7 @@ An example is that each `volumeMount` must name a volume of the pod. Each public
 part of a manifest as plain JSON values, and yields the violations with paths relative to that part.
 `rule_table.py` attaches the functions to their types.
 
-A violation with `is_absence` depends on something that is missing, so it is ignored if the object
+A violation with `is_missing_field` depends on something that is missing, so it is ignored if the object
 is only partly known. A violation's third argument has the values that were judged.
 """
 
@@ -94,7 +94,7 @@ def _mounts_without_volume(
             if intended_name := likely_intended_name(name, valid_names):
                 why += f", such as {intended_name}"
             path = *spec_path, *container_path, "volumeMounts", index, "name"
-            yield RuleViolation(path, why, (name, valid_names), is_absence=True)
+            yield RuleViolation(path, why, (name, valid_names), is_missing_field=True)
 
 
 def check_mount_propagation(container: Value) -> Iterator[RuleViolation]:
@@ -103,7 +103,9 @@ def check_mount_propagation(container: Value) -> Iterator[RuleViolation]:
         is_bidirectional = mount.get("mountPropagation") == "Bidirectional"
         if is_bidirectional and not value_at(container, "securityContext.privileged"):
             why = "can be Bidirectional only in a privileged container"
-            yield RuleViolation(("volumeMounts", index, "mountPropagation"), why, is_absence=True)
+            yield RuleViolation(
+                ("volumeMounts", index, "mountPropagation"), why, is_missing_field=True
+            )
 
 
 def check_apparmor_annotations(pod: Value) -> Iterator[RuleViolation]:
@@ -114,7 +116,7 @@ def check_apparmor_annotations(pod: Value) -> Iterator[RuleViolation]:
         if key.startswith(_APPARMOR_PREFIX) and key.removeprefix(_APPARMOR_PREFIX) not in names:
             why = "must name a container of the pod"
             yield RuleViolation(
-                ("metadata", "annotations", key), why, (key, names), is_absence=True
+                ("metadata", "annotations", key), why, (key, names), is_missing_field=True
             )
 
 
@@ -123,7 +125,7 @@ def check_mirror_annotation(pod: Value) -> Iterator[RuleViolation]:
     annotations = value_at(pod, "metadata.annotations") or {}
     if MIRROR_POD_ANNOTATION in annotations and not value_at(pod, "spec.nodeName"):
         path = "metadata", "annotations", MIRROR_POD_ANNOTATION
-        yield RuleViolation(path, "is not allowed without nodeName", is_absence=True)
+        yield RuleViolation(path, "is not allowed without nodeName", is_missing_field=True)
 
 
 def check_deletion_cost(pod: Value) -> Iterator[RuleViolation]:
@@ -179,7 +181,9 @@ def check_extended_resources(resources: Value) -> Iterator[RuleViolation]:
 def check_selector_not_empty(spec: Value) -> Iterator[RuleViolation]:
     """Check that a workload's selector is not empty."""
     if not any((spec.get("selector") or {}).values()):
-        yield RuleViolation(("selector",), "needs matchLabels or matchExpressions", is_absence=True)
+        yield RuleViolation(
+            ("selector",), "needs matchLabels or matchExpressions", is_missing_field=True
+        )
 
 
 def check_replica_limits(spec: Value) -> Iterator[RuleViolation]:
@@ -214,7 +218,9 @@ def check_secret_keys(secret: Value) -> Iterator[RuleViolation]:
     keys = {*(secret.get("data") or ()), *(secret.get("stringData") or ())}
     for key in _REQUIRED_KEYS_BY_SECRET_TYPE.get(secret.get("type") or "", ()):
         if key not in keys:
-            yield RuleViolation(("data",), f"needs the key {key} for this type", is_absence=True)
+            yield RuleViolation(
+                ("data",), f"needs the key {key} for this type", is_missing_field=True
+            )
 
 
 def check_data_size(config_map: Value) -> Iterator[RuleViolation]:

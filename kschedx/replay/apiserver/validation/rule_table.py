@@ -3,7 +3,7 @@
 `RULES` maps a type, such as "Container" or "apps/v1/Deployment", to the rules for its fields. For
 example, `Between("containerPort", 1, _MAX_PORT)` refuses the port 0. In a path, "*" is every item
 of a list or value of a map. `when="type=A|B"` limits a rule to those values of another field, and
-`since` and `until` limit it to minor versions of Kubernetes. In `when`, a leading "!" negates the
+`since_minor` and `until_minor` limit it to minor versions of Kubernetes. In `when`, a leading "!" negates the
 condition, a path alone means that the field is set, and an empty value, as in "operator=|Equal",
 matches an unset field. `rules.py` defines the kinds of rules.
 
@@ -44,7 +44,7 @@ from kschedx.replay.apiserver.validation.rules import (
 Rules = tuple[ValidationRule, ...]
 _MAX_PORT: Final = 65535
 _MAX_MODE: Final = 0o777
-_VOLUME: Final = schema_of("v1", "Pod").of("spec").of("volumes").item
+_VOLUME: Final = schema_of("v1", "Pod").field_schema("spec").field_schema("volumes").item_schema
 _POD_SECURITY_LABEL: Final = r"metadata.labels.pod-security\.kubernetes\.io"
 """The start of the path to a namespace's labels for Pod Security. A backslash escapes a dot."""
 
@@ -132,7 +132,7 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
     ),
     "EnvVar": (
         TextRule("name", formats.VARIABLE_NAME),
-        TextRule("name", formats.OLD_VARIABLE_NAME, until=31),
+        TextRule("name", formats.OLD_VARIABLE_NAME, until_minor=31),
         OneOf("value valueFrom", is_optional=True),
     ),
     "EnvVarSource": (
@@ -243,7 +243,7 @@ _PODS: Final[Mapping[str, Rules]] = {
         RelationRule(relations.check_host_ports),
         RelationRule(relations.check_hook_sleeps),
         RelationRule(relations.check_init_containers),
-        Forbidden("containers.*.restartPolicy", until=33),
+        Forbidden("containers.*.restartPolicy", until_minor=33),
         Unique("volumes"),
         Unique("topologySpreadConstraints", "topologyKey whenUnsatisfiable"),
         Between("activeDeadlineSeconds", 1),
@@ -296,7 +296,7 @@ _PODS: Final[Mapping[str, Rules]] = {
             "requiredDuringSchedulingIgnoredDuringExecution"
             ".nodeSelectorTerms.*.matchExpressions.*.values.*",
             LABEL_VALUE,
-            since=33,
+            since_minor=33,
         ),
     ),
     "PreferredSchedulingTerm": (Between("weight", 1, 100),),
@@ -334,7 +334,7 @@ _WORKLOADS: Final[Mapping[str, Rules]] = {
     "apps.v1.RollingUpdateDaemonSet": (*_counts("maxSurge"), *_counts("maxUnavailable")),
     "apps.v1.StatefulSetSpec": (
         *_LONG_RUNNING_WORKLOAD,
-        TextRule("serviceName", DNS_LABEL, since=33),
+        TextRule("serviceName", DNS_LABEL, since_minor=33),
         *_not_negative("ordinals.start updateStrategy.rollingUpdate.partition"),
         Choice("persistentVolumeClaimRetentionPolicy.whenDeleted", ("", "Delete", "Retain")),
         Choice("persistentVolumeClaimRetentionPolicy.whenScaled", ("", "Delete", "Retain")),
@@ -371,9 +371,12 @@ _HPA_SPEC: Final[Rules] = (
     RelationRule(relations.check_replica_limits),
     TextRule("scaleTargetRef.kind", formats.PATH_SEGMENT),
     TextRule("scaleTargetRef.name", formats.PATH_SEGMENT),
-    Required("scaleTargetRef.apiVersion", when=_TARGET_HAS_API_GROUP, since=34),
+    Required("scaleTargetRef.apiVersion", when=_TARGET_HAS_API_GROUP, since_minor=34),
     TextRule(
-        "scaleTargetRef.apiVersion", formats.GROUP_AND_VERSION, when=_TARGET_HAS_API_GROUP, since=34
+        "scaleTargetRef.apiVersion",
+        formats.GROUP_AND_VERSION,
+        when=_TARGET_HAS_API_GROUP,
+        since_minor=34,
     ),
 )
 _RESOURCE_METRIC_TARGET: Final[Rules] = (
@@ -459,8 +462,8 @@ _NETWORKS: Final[Mapping[str, Rules]] = {
     "networking.v1.IngressBackend": (OneOf("resource service"),),
     "networking.v1.IngressServiceBackend": (
         Required("name"),
-        TextRule("name", formats.SERVICE_NAME, until=35),
-        TextRule("name", DNS_LABEL, since=36),
+        TextRule("name", formats.SERVICE_NAME, until_minor=35),
+        TextRule("name", DNS_LABEL, since_minor=36),
         Required("port"),
     ),
     "networking.v1.ServiceBackendPort": (

@@ -27,9 +27,9 @@ class RuleViolation(Record):
     segments: Segments
     why: str
     """The rest of a sentence that begins with the field, such as "must not be negative"."""
-    subject: Any = None
+    judged_value: Any = None
     """The values that the rule has judged, to tell whether a variable like ${TAG} is at fault."""
-    is_absence: bool = False
+    is_missing_field: bool = False
     """Whether a field is missing, which proves nothing if the object is only partly known."""
     intended_segments: Segments = ()
     """The path at which the value probably belongs; `segments` if only quotes are wrong."""
@@ -40,7 +40,7 @@ class RuleViolation(Record):
 
 
 class ValidationRule(Record, kw_only=True):
-    """The base class of all rules. A rule holds from Kubernetes 1.`since` to 1.`until`."""
+    """The base class of all rules. A rule holds from Kubernetes 1.`since_minor` to 1.`until_minor`."""
 
     when: str = ""
     """A condition on another field, without which the rule does not apply; empty for none.
@@ -48,15 +48,15 @@ class ValidationRule(Record, kw_only=True):
     It is "PATH=VALUE|VALUE", or "PATH" for any value. An empty VALUE matches an unset field, and a
     leading "!" negates the condition.
     """
-    since: int = OLDEST_MINOR
-    until: int = NEWEST_MINOR
+    since_minor: int = OLDEST_MINOR
+    until_minor: int = NEWEST_MINOR
 
     @property
     def holds_always(self) -> bool:
         """Whether the rule holds in all supported releases."""
-        return (self.since, self.until) == (OLDEST_MINOR, NEWEST_MINOR)
+        return (self.since_minor, self.until_minor) == (OLDEST_MINOR, NEWEST_MINOR)
 
-    def problems(self, value: Value) -> Iterator[RuleViolation]:
+    def violations(self, value: Value) -> Iterator[RuleViolation]:
         """Yield the violations of this rule in `value`, if the condition `when` is met."""
         if not self.when or _meets_condition(self.when, value):
             yield from self._problems(value)
@@ -236,7 +236,7 @@ class Required(ValidationRule):
                 yield RuleViolation(
                     segments,
                     f"is required{self._condition}",
-                    is_absence=field_value is None,
+                    is_missing_field=field_value is None,
                     lacks_value=True,
                 )
 
@@ -267,7 +267,7 @@ class OneOf(ValidationRule):
         if len(set_names) > 1:
             yield RuleViolation((set_names[1],), f"is not allowed beside {set_names[0]}")
         elif not (set_names or self.is_optional):
-            yield RuleViolation((), f"needs {_join_with_or(names)}", is_absence=True)
+            yield RuleViolation((), f"needs {_join_with_or(names)}", is_missing_field=True)
 
 
 class Unique(ValidationRule):

@@ -34,11 +34,11 @@ NEW_SERVICE_ADVICE: Final = RefusalAdvice(
 
 def refused_in_service(proposal: Proposal) -> Iterator[InvalidField]:
     """Yield the refusals of a Service that depend on its type or on its previous version."""
-    old = proposal.before.typed
-    new = proposal.after.typed
-    has_base = proposal.last is not None
+    old = proposal.before.typed_object
+    new = proposal.after.typed_object
+    has_base = proposal.last_applied is not None
     assert isinstance(new, Service)
-    yield from _refused_in_spec(SpecChange(old, new, proposal.knowledge), has_base=has_base)
+    yield from _refused_in_spec(SpecChange(old, new, proposal.known_fields), has_base=has_base)
     manifest_spec = value_at(proposal.manifest, "spec") or {}
     # If the manifest omits the type and no base shows the earlier one, the stored type may stay.
     knows_type = manifest_spec.get("type") or has_base or old is None
@@ -52,7 +52,9 @@ def _refused_in_spec(update: SpecChange, *, has_base: bool) -> Iterator[InvalidF
     new: ServiceSpec = update.new.spec
     # A new Service is treated like a former ExternalName Service: nothing is allocated for it yet.
     old: ServiceSpec = update.old.spec if update.old else ServiceSpec(type="ExternalName")
-    is_old_known = update.knowledge is not Knowledge.MANIFEST_ONLY or has_base or update.old is None
+    is_old_known = (
+        update.known_fields is not Knowledge.MANIFEST_ONLY or has_base or update.old is None
+    )
 
     # The address is immutable, unless the type changes from or to ExternalName, which has none.
     keeps_address = "ExternalName" not in (old.type, new.type)
@@ -208,8 +210,8 @@ def needs_dual_stack(proposal: Proposal, cluster: Snapshot) -> Iterator[InvalidF
     if new_policy != "RequireDualStack" or old_policy == new_policy:
         return
     is_headless = value_at(proposal.after.document, "spec.clusterIP") == "None"
-    # `assumed_nodes` is set if there is no real cluster, as with `check --no-cluster`.
-    if is_headless or cluster.assumed_nodes:
+    # `invented_node_count` is set if there is no real cluster, as with `check --no-cluster`.
+    if is_headless or cluster.invented_node_count:
         return
     if not any(len(service.spec.ip_families) > 1 for service in cluster.all(Service).values()):
         yield InvalidField(field, "needs a cluster with IPv4 and IPv6", is_certain=False)

@@ -27,7 +27,7 @@ class SpecChange(Record):
 
     old: Any
     new: Any
-    knowledge: Knowledge
+    known_fields: Knowledge
     """Which fields of `old` are known."""
 
     def refuse_changes(self, remedy: RefusalAdvice, *names: str) -> Iterator[InvalidField]:
@@ -37,11 +37,13 @@ class SpecChange(Record):
         for name in names:
             if old.get(name) == new.get(name):
                 continue
-            refusal = InvalidField.changed(("spec", name), old.get(name), new.get(name), remedy)
+            refusal = InvalidField.of_immutable_change(
+                ("spec", name), old.get(name), new.get(name), remedy
+            )
             is_old_value_unknown = (
                 name in _SET_BY_CLUSTER
                 and name not in old
-                and self.knowledge is Knowledge.MANIFEST_ONLY
+                and self.known_fields is Knowledge.MANIFEST_ONLY
             )
             if is_old_value_unknown:
                 new_value = show_field_value(new[name])

@@ -8,7 +8,7 @@ A `Template` describes a node that a group may get, and `EqualPods` are intercha
 pods. "Expendable" pods have such a low priority that the autoscaler treats their room as free.
 
 A group's `statuses` are its entries in the autoscaler's status, and are empty if it is not listed.
-`headroom` counts the nodes that may still be ordered, and `upcoming_nodes` those on their way.
+`headroom` counts the nodes that may still be ordered, and `upcoming_node_count` those on their way.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -106,7 +106,7 @@ class NodeGroupAnswers(Autoscaler):
 
     # All pods
 
-    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+    def scale_up_plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         """Return the new nodes for each outcome of the autoscaler's random choices.
 
         The outcome that helps the fewest pods comes first.
@@ -174,23 +174,25 @@ class NodeGroupAnswers(Autoscaler):
         return max(delay - age, 0)
 
     def may_add_for(self, pod: Pod) -> bool:
-        return any(group.headroom or group.upcoming_nodes for group in self._suitable_groups(pod))
+        return any(
+            group.headroom or group.upcoming_node_count for group in self._suitable_groups(pod)
+        )
 
     def _suitable_groups(self, pod: Pod) -> Iterator[NodeGroup]:
         """Yield the groups with a template that passes the filters which look only at one node."""
         rules = self._scheduler.rules_if_tried(self._cluster.view(pod), self._cluster)
         for group, templates in self._templates(frozenset(selected_label_keys(pod))).items():
-            nodes = (template.example for template in templates if group.statuses)
+            nodes = (template.example_node for template in templates if group.statuses)
             if any(rules is None or not rules.rejected_by_node_alone(node) for node in nodes):
                 yield group
 
     # One pod
 
-    def answer(self, pod: Pod) -> ScaleUp:
+    def predict_scale_up(self, pod: Pod) -> ScaleUp:
         if self._is_cluster_unhealthy:
-            return replace(_EMPTY_ANSWER, reason=Reason(Why.CLUSTER_UNHEALTHY))
+            return replace(_EMPTY_ANSWER, pod_ignored_reason=Reason(Why.CLUSTER_UNHEALTHY))
         if reason := why_ignored(pod):
-            return replace(_EMPTY_ANSWER, reason=reason)
+            return replace(_EMPTY_ANSWER, pod_ignored_reason=reason)
         # The field `autoscaler_status` is set only while the autoscaler is initializing.
         if self._status is not None and self._status.autoscaler_status:
             return self._initializing(self._status.time)
@@ -219,8 +221,8 @@ class NodeGroupAnswers(Autoscaler):
         age = age_of(since, self._cluster.calendar) or 0
         is_late = age > RETRY_SECONDS
         why = Why.STILL_INITIALIZING.of(age=age) if is_late else Reason(Why.INITIALIZING)
-        unknown = GroupAnswer(OTHER_GROUPS, why, decided=False)
-        return replace(_EMPTY_ANSWER, knows_groups=False, answers=(unknown,))
+        unknown = GroupAnswer(OTHER_GROUPS, why, is_decided=False)
+        return replace(_EMPTY_ANSWER, knows_groups=False, group_answers=(unknown,))
 
     @cached_property
     def _next_nodes(self) -> NextNodes:
@@ -268,7 +270,7 @@ class NodeGroupAnswers(Autoscaler):
             scale_up = self._with_node(base, in_order, pod.pod)
             if any(received):
                 return scale_up
-            return replace(scale_up, trouble=Reason(Why.TAKEN_BY_OTHERS))
+            return replace(scale_up, new_node_problem=Reason(Why.TAKEN_BY_OTHERS))
 
         # The result is open if only some runs help, or if waiting pods may go to an unknown group.
         unknown_groups = (
@@ -276,10 +278,10 @@ class NodeGroupAnswers(Autoscaler):
         )
         if any(received) or any(triggered) or any(unknown_groups):
             why = Reason(Why.WINNER_UNKNOWN)
-            undecided = {group: GroupAnswer(group.name, why, decided=False) for group in willing}
+            undecided = {group: GroupAnswer(group.name, why, is_decided=False) for group in willing}
             return self._without_node(base, {**answers, **undecided})
         if node := self._free_node(equal):
-            return replace(base, reason=Why.ROOM_OF_EXPENDABLE.of(node=node))
+            return replace(base, pod_ignored_reason=Why.ROOM_OF_EXPENDABLE.of(node=node))
         if any(pod.key in run.packing.placed for run in self._final_runs):  # it needs no new node
             return self._with_node(base, willing, pod.pod)
         lost = {group: self._lost_to_other_pods(group) for group in willing}
@@ -308,39 +310,47 @@ class NodeGroupAnswers(Autoscaler):
             return GroupAnswer(group.name, Reason(Why.REJECTS_AFTER_OTHERS))
         why = Reason(Why.FILLED_BY_OTHERS, group.limit_values)
         # The closeness is the same as for a suitable group that is at its maximum already.
-        return GroupAnswer(group.name, why, closeness=2, obstacle=Obstacle.LIMIT)
+        return GroupAnswer(group.name, why, closeness_score=2, obstacle=Obstacle.LIMIT)
 
     def _with_node(self, base: ScaleUp, groups: Sequence[NodeGroup], pod: Pod) -> ScaleUp:
         """Return `base` with a node from one of `groups`, preferring those that grow already."""
-        growing = [group for group in groups if group.upcoming_nodes]
+        growing = [group for group in groups if group.upcoming_node_count]
         pools = tuple(dict.fromkeys(group.pool for group in growing or groups))
-        upcoming = sum(group.upcoming_nodes for group in growing)
+        upcoming = sum(group.upcoming_node_count for group in growing)
         delay = 0 if upcoming else scale_up_delay_of(pod)
-        node = ExpectedNode(pools, starting=upcoming, delay_seconds=delay)
+        node = ExpectedNode(pools, starting_count=upcoming, delay_seconds=delay)
         if upcoming == 1 and (registered_names := growing[0].starting):
-            node = replace(node, source=registered_names[0], has_registered=True)
-        return replace(base, node=node)
+            node = replace(node, source_name=registered_names[0], has_registered=True)
+        return replace(base, expected_node=node)
 
     def _without_node(self, base: ScaleUp, answers: Mapping[NodeGroup, GroupAnswer]) -> ScaleUp:
         """Return `base` with each group's reason for adding no node."""
         # A closeness of 0 means that the group's nodes would not take the pod anyway.
         unsuitable = (
-            group for group, answer in answers.items() if answer.decided and not answer.closeness
+            group
+            for group, answer in answers.items()
+            if answer.is_decided and not answer.closeness_score
         )
         return replace(
             base,
-            answers=(*self._other_groups(), *answers.values()),
-            other_obstacles=frozenset(filter(None, (group.obstacle for group in unsuitable))),
-            retries=any(group.in_backoff and answer.closeness for group, answer in answers.items()),
+            group_answers=(*self._other_groups(), *answers.values()),
+            unsuitable_group_obstacles=frozenset(
+                filter(None, (group.obstacle for group in unsuitable))
+            ),
+            will_retry=any(
+                group.in_backoff and answer.closeness_score for group, answer in answers.items()
+            ),
         )
 
     def _other_groups(self) -> Iterator[GroupAnswer]:
         """Yield an "unknown" answer if the snapshot may not show all node groups."""
-        examples = (next(iter(names)) for names in self._cluster.grouped(_creator_of).values())
+        examples = (next(iter(names)) for names in self._cluster.group_nodes(_creator_of).values())
         if creator := group_creator([self._cluster.nodes[name].node for name in examples]):
-            yield GroupAnswer(OTHER_GROUPS, Why.GROUPS_ON_DEMAND.of(product=creator), decided=False)
+            yield GroupAnswer(
+                OTHER_GROUPS, Why.GROUPS_ON_DEMAND.of(product=creator), is_decided=False
+            )
         elif self._status is None:
-            yield GroupAnswer(OTHER_GROUPS, Reason(Why.STATUS_NOT_READ), decided=False)
+            yield GroupAnswer(OTHER_GROUPS, Reason(Why.STATUS_NOT_READ), is_decided=False)
 
 
 def _groups_received(

@@ -84,7 +84,7 @@ def _node_selectors(pod: Pod, snapshot: Snapshot) -> Iterator[Terms]:
     labels = pod.spec.node_selector
     yield [[NodeSelectorRequirement(key, IN, (value,)) for key, value in labels.items()]]
 
-    selectors = [pod.spec.required_nodes]
+    selectors = [pod.spec.required_node_affinity]
     for _, volume in bound_volumes(pod, snapshot):
         if volume.spec.node_affinity:
             selectors.append(volume.spec.node_affinity.required)

@@ -111,9 +111,9 @@ class NodeGroup(Record, eq=False, dict=True):
         return {"maximum": self.shared_maximum, "pool": self.pool}
 
     @cached_property
-    def zones(self) -> Counter[str]:
+    def node_count_by_zone(self) -> Counter[str]:
         """The number of the group's nodes in each zone in which it has any."""
-        nodes_by_zone = self.cluster.grouped(_zone_keys)
+        nodes_by_zone = self.cluster.group_nodes(_zone_keys)
         counts = Counter({zone: len(self.nodes & names) for zone, names in nodes_by_zone.items()})
         return +counts  # drops the zones with a count of 0
 
@@ -137,7 +137,7 @@ class NodeGroup(Record, eq=False, dict=True):
         return any(map(_is_scaling_up, self.statuses))
 
     @property
-    def upcoming_nodes(self) -> int:
+    def upcoming_node_count(self) -> int:
         """The number of nodes that a scale-up in progress has ordered."""
         return self.missing_nodes if self.is_scaling_up else 0
 
@@ -207,7 +207,7 @@ def node_groups(cluster: ClusterView) -> list[NodeGroup]:
 
     # Many nodes are alike in all that decides their group. One example of each set is matched.
     listed_names = tuple(listed.name for listed in listed_groups)
-    alike_sets = cluster.grouped(_membership_keys, listed_names).values()
+    alike_sets = cluster.group_nodes(_membership_keys, listed_names).values()
     nodes_by_example = {min(names): names for names in alike_sets}
     examples = (cluster.nodes[name].node for name in nodes_by_example)
     all_members = group_members(
@@ -215,8 +215,8 @@ def node_groups(cluster: ClusterView) -> list[NodeGroup]:
     )
     all_members.sort(key=lambda members: (members.name, members.zone, not members.nodes))
 
-    maybe_starting = cluster.grouped(_may_be_starting).get(True, frozenset())
-    just_failed = cluster.grouped(_has_just_failed).get(True, frozenset())
+    maybe_starting = cluster.group_nodes(_may_be_starting).get(True, frozenset())
+    just_failed = cluster.group_nodes(_has_just_failed).get(True, frozenset())
     # If the nodes of a listed group were not found, they may be those of a group that seems to be
     # unlisted. No group can be called unmanaged then.
     all_listed_are_matched = status is not None and all(
@@ -258,7 +258,7 @@ def _shared_maxima_by_pool(all_members: list[GroupMembers]) -> dict[str, int | N
     return maxima
 
 
-# `ClusterView.grouped` indexes the nodes by a function that returns a node's keys. That is why this
+# `ClusterView.group_nodes` indexes the nodes by a function that returns a node's keys. That is why this
 # function and several below return a tuple of one element.
 def _membership_keys(groups: tuple[str, ...], view: NodeView) -> tuple[Hashable]:
     return (membership_key(view.node, groups),)

@@ -51,10 +51,10 @@ class NextNodes:
         if first_rejection and all(rejections):
             return _answer_if_all_reject(group, templates, pod, first_rejection)
         # A group that may not grow can still take the pod on a node that is ordered already.
-        if group.skip_reason and not group.upcoming_nodes:
+        if group.skip_reason and not group.upcoming_node_count:
             return _answer_if_skipped(group, group.skip_reason)
         if self._has_status and group.status is None:  # the status does not list this group
-            return GroupAnswer(group.name, Reason(Why.MAY_BE_UNMANAGED), decided=False)
+            return GroupAnswer(group.name, Reason(Why.MAY_BE_UNMANAGED), is_decided=False)
         if any(rejections):
             return _answer_if_some_reject(group, templates, rejections)
         return GroupAnswer(group.name, None)
@@ -71,7 +71,7 @@ class NextNodes:
         # Most groups reject the pod for a taint or a label. That can be seen without building
         # `larger.cluster`, the view of the whole cluster with the new node.
         with suppress(CycleError):
-            rules = self._scheduler.rules(cluster.view(pod), cluster)
+            rules = self._scheduler.prepare_rules(cluster.view(pod), cluster)
             verdicts = rules.verdicts_on(larger.node(name))
             if verdicts:
                 first_verdict = verdicts[0]
@@ -86,12 +86,12 @@ class NextNodes:
         if why := why_unusable(group, pod, self._packing.cluster.snapshot):
             return GroupAnswer(group.name, why)
         if group.nodes:
-            return GroupAnswer(group.name, Reason(Why.NO_READY_NODE), decided=False)
+            return GroupAnswer(group.name, Reason(Why.NO_READY_NODE), is_decided=False)
         if group.size:  # the status says that it has or gets nodes, but none was found
-            state = Why.FIRST_NODES_STARTING if group.upcoming_nodes else Why.NODES_NOT_MATCHED
-            return GroupAnswer(group.name, Reason(state), decided=False)
+            state = Why.FIRST_NODES_STARTING if group.upcoming_node_count else Why.NODES_NOT_MATCHED
+            return GroupAnswer(group.name, Reason(state), is_decided=False)
         remedy = Reason(Why.DESCRIBE_NODE)
-        return GroupAnswer(group.name, Reason(Why.NO_NODES), decided=False, remedy=remedy)
+        return GroupAnswer(group.name, Reason(Why.NO_NODES), is_decided=False, remedy=remedy)
 
 
 def _is_meant_for(pod: Pod, node: NodeView) -> bool:
@@ -112,12 +112,12 @@ def _answer_if_all_reject(
     group: NodeGroup, templates: Sequence[Template], pod: Pod, reason: Reason
 ) -> GroupAnswer:
     """Return the answer of a group whose templates all reject the pod, the first for `reason`."""
-    is_own = _is_meant_for(pod, templates[0].example)
+    is_own = _is_meant_for(pod, templates[0].example_node)
     # A cordoned node is no template, so the rejections say nothing about its zone.
-    untried_zones = set(group.zones) - {template.zone for template in templates}
+    untried_zones = set(group.node_count_by_zone) - {template.zone for template in templates}
     if group.unmanaged and untried_zones:
-        return GroupAnswer(group.name, Reason(Why.UNMANAGED), is_own=is_own)
-    return GroupAnswer(group.name, Why.NEW_NODE_REJECTS.of(reason=reason), is_own=is_own)
+        return GroupAnswer(group.name, Reason(Why.UNMANAGED), is_target_pool=is_own)
+    return GroupAnswer(group.name, Why.NEW_NODE_REJECTS.of(reason=reason), is_target_pool=is_own)
 
 
 def _answer_if_some_reject(
@@ -132,11 +132,11 @@ def _answer_if_some_reject(
     for template, reason in results:
         if reason and template.zone in fitting_zones:
             # The nodes differ even within a zone, and the autoscaler may copy any of them.
-            return GroupAnswer(group.name, Why.NODES_DIFFER.of(reason=reason), decided=False)
+            return GroupAnswer(group.name, Why.NODES_DIFFER.of(reason=reason), is_decided=False)
     # Only the zone matters, and the cloud chooses it.
     zones = {template.zone for template in templates}
     why = Why.ZONE_BY_CHANCE.of(count=len(zones), zones=tuple(sorted(fitting_zones)))
-    return GroupAnswer(group.name, why, decided=False, remedy=Reason(Why.GROUP_PER_ZONE))
+    return GroupAnswer(group.name, why, is_decided=False, remedy=Reason(Why.GROUP_PER_ZONE))
 
 
 def _answer_if_skipped(group: NodeGroup, reason: Reason) -> GroupAnswer:
@@ -145,7 +145,9 @@ def _answer_if_skipped(group: NodeGroup, reason: Reason) -> GroupAnswer:
     if is_full and group.missing_nodes:
         # The group has ordered nodes that have not joined yet, and one may still take the pod.
         why = Why.MAY_TAKE_STARTING.of(reason=reason, starting=group.missing_nodes)
-        return GroupAnswer(group.name, why, decided=False)
+        return GroupAnswer(group.name, why, is_decided=False)
     why = Why.SKIPPED_BUT_SUITS.of(reason=reason, size=group.size, maximum=group.maximum)
     # A full group ranks above a failing one, and both above an unsuitable one, whose score is 0.
-    return GroupAnswer(group.name, why, closeness=2 if is_full else 1, obstacle=group.obstacle)
+    return GroupAnswer(
+        group.name, why, closeness_score=2 if is_full else 1, obstacle=group.obstacle
+    )

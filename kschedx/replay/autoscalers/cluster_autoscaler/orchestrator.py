@@ -80,7 +80,7 @@ def _room_left(group: NodeGroup, new_nodes: Counter[NodeGroup]) -> int:
     """Return how many more nodes a group may get, given `AutoscalerRun.new_node_counts`."""
     sharing_maximum = filter(group.shares_maximum_with, {group, *new_nodes})
     # `headroom` already allows for the upcoming nodes of a scale-up in progress.
-    ordered_in_run = sum(new_nodes[other] - other.upcoming_nodes for other in sharing_maximum)
+    ordered_in_run = sum(new_nodes[other] - other.upcoming_node_count for other in sharing_maximum)
     return group.headroom - ordered_in_run
 
 
@@ -154,7 +154,7 @@ class Orchestrator:
         """Return the cluster with the nodes that scale-ups in progress have ordered."""
         packing = self._start.fork()
         for group, templates in self._templates.items():
-            for _ in range(min(group.upcoming_nodes, _MAX_NODES_PER_SCALE_UP)):
+            for _ in range(min(group.upcoming_node_count, _MAX_NODES_PER_SCALE_UP)):
                 packing.add_node(templates[0])
         return packing
 
@@ -201,7 +201,7 @@ class Orchestrator:
 
     def _find_suitable_pods(self, group: NodeGroup) -> list[EqualPods]:
         """Return the pods that pass the single-node filters on every template of the group."""
-        nodes = [template.example for template in self._templates[group]]
+        nodes = [template.example_node for template in self._templates[group]]
         suitable = []
         for replicas in self._pods:
             rules = self._start.initial_rules(replicas)  # None if the pods can get no node at all

@@ -74,7 +74,7 @@ def pods_to_help(
     equivalent_pods: dict[str, list[PodView]] = {}
     for pod in sorted(pods, key=_queue_order):
         is_ignored = pod.terminating or why_ignored(pod.pod)
-        if not is_ignored and scheduler.hold_verdict(pod, cluster) is None:
+        if not is_ignored and scheduler.pre_enqueue_rejection(pod, cluster) is None:
             equivalent_pods.setdefault(scheduler.equivalence_key(pod), []).append(pod)
     anti_affinity_terms = {
         term for replicas in equivalent_pods.values() for term in replicas[0].affinity.required_anti
@@ -83,7 +83,7 @@ def pods_to_help(
     def is_local(pod: PodView) -> bool:
         # The anti-affinity of another pending pod starts to matter once that pod is placed.
         is_repelled = any(term.may_match(pod.namespace, pod.labels) for term in anti_affinity_terms)
-        return not (is_repelled or scheduler.reads_beyond_node(pod, cluster))
+        return not (is_repelled or scheduler.depends_on_other_nodes(pod, cluster))
 
     return [
         EqualPods(tuple(replicas), is_local(replicas[0])) for replicas in equivalent_pods.values()

@@ -58,7 +58,7 @@ class Template(Record, eq=False, dict=True):
         )
 
     @cached_property
-    def example(self) -> NodeView:
+    def example_node(self) -> NodeView:
         """A new node with a placeholder name, for checks that do not add it to the cluster."""
         return self.new_node("new")
 
@@ -133,7 +133,7 @@ def _is_critical_daemon_set_pod(pod: Pod) -> bool:
 def selected_label_keys(pod: Pod) -> Iterator[str]:
     """Yield the keys of the node labels that the pod requires."""
     yield from pod.spec.node_selector
-    required = pod.spec.required_nodes
+    required = pod.spec.required_node_affinity
     if required:
         for term in required.node_selector_terms:
             yield from (requirement.key for requirement in term.match_expressions)
@@ -177,7 +177,7 @@ def templates_of(
 
     def emptiest_zone_first(template: Template) -> tuple[int, str, int]:
         return (
-            group.zones[template.zone],
+            group.node_count_by_zone[template.zone],
             template.zone,
             template.copied_node.allocatable.get(CPU, 0),
         )
@@ -191,7 +191,7 @@ def _ready_examples(group: NodeGroup, keys: tuple[str, ...]) -> list[NodeView]:
     Nodes that carry kschedx's own group label, such as simulated ones, come last.
     """
     examples = []
-    for names in group.cluster.grouped(_kind_if_ready, keys).values():
+    for names in group.cluster.group_nodes(_kind_if_ready, keys).values():
         if names_in_group := group.nodes & names:
             examples.append(group.cluster.nodes[min(names_in_group)])
     return sorted(examples, key=lambda view: (NODE_GROUP_LABEL in view.labels, view.name))
@@ -203,7 +203,7 @@ def _examples_before_simulation(group: NodeGroup) -> list[NodeView]:
     The real autoscaler remembers a group's template after the group's last good node is cordoned
     or fails. Upstream: nodeInfoCache.
     """
-    original_snapshot = group.cluster.snapshot.as_read
+    original_snapshot = group.cluster.snapshot.before_changes
     if not original_snapshot:
         return []
     nodes = filter(None, (original_snapshot.get(Node, name) for name in sorted(group.nodes)))
@@ -214,7 +214,7 @@ def _examples_before_simulation(group: NodeGroup) -> list[NodeView]:
 def _kind_if_ready(keys: tuple[str, ...], view: NodeView) -> list[Hashable]:
     """Return a key that is equal for nodes which give the same template, in a list of one.
 
-    The list is empty if the node is not Ready or is cordoned. `ClusterView.grouped` indexes nodes
+    The list is empty if the node is not Ready or is cordoned. `ClusterView.group_nodes` indexes nodes
     by such lists. The key must cover everything that `templates_of` reads of a node.
     """
     node = view.node

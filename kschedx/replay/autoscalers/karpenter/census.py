@@ -30,17 +30,17 @@ class TopologyCensus:
     def domains(self, rule: TopologyGroup, nodes: StateNodes) -> Collection[str]:
         """Return the domains, such as zones, of all nodes that count for the rule."""
         # Rules with the same topology key and node filter have the same domains.
-        key = rule.topology_key, rule.filter.key
+        key = rule.topology_key, rule.node_filter.key
         if key not in self._domain_indexes:
             self._domain_indexes[key] = Grouping(partial(_domains_offered, rule))
-        return self._domain_indexes[key].of(nodes.by_id)
+        return self._domain_indexes[key].keys_by_group(nodes.by_id)
 
     def pods(self, rule: TopologyGroup, nodes: StateNodes) -> Iterable[_NodeMatches]:
         """Return (domain, pod keys) for each node that counts for the rule and has matches."""
         # `identity` alone is too coarse: like Karpenter, it equates some rules that differ.
-        key = rule.identity(), rule.filter.key, repr(rule.raw_selector)
+        key = rule.identity(), rule.node_filter.key, repr(rule.raw_selector)
         cached = self._matches_by_rule.get(key, {})
-        ids_by_namespace = nodes.grouped(_pod_namespaces)
+        ids_by_namespace = nodes.group_nodes(_pod_namespaces)
         node_ids = set[str]().union(*(ids_by_namespace.get(name, ()) for name in rule.namespaces))
         states = map(nodes.by_id.__getitem__, sorted(node_ids))
         matches = {state: cached.get(state) or _find_matching_pods(rule, state) for state in states}
@@ -60,7 +60,11 @@ def _domain_of(rule: TopologyGroup, state: StateNode) -> str | None:
     # A node without a hostname label is identified by its name.
     default = node.name if rule.topology_key == HOSTNAME else None
     domain = node.labels.get(rule.topology_key, default)
-    return domain if rule.filter.includes_node(node.spec.taints, state.node_requirements) else None
+    return (
+        domain
+        if rule.node_filter.includes_node(node.spec.taints, state.node_requirements)
+        else None
+    )
 
 
 def _domains_offered(rule: TopologyGroup, state: StateNode) -> list[str]:

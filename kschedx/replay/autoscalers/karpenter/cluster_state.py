@@ -36,13 +36,13 @@ class StateNodes(Record):
     groupings: LazyDict[Any, Grouping[Any, StateNode]] = field(
         default_factory=lambda: LazyDict(Grouping)
     )
-    """The indexes behind `grouped`. All `StateNodes` from one `ClusterState` share them."""
+    """The indexes behind `group_nodes`. All `StateNodes` from one `ClusterState` share them."""
 
-    def grouped(
+    def group_nodes(
         self, groups_of: Callable[[StateNode], Collection[G]]
     ) -> Mapping[G, AbstractSet[str]]:
         """Return the nodes' provider IDs by group. `groups_of(node)` lists a node's groups."""
-        return self.groupings[groups_of].of(self.by_id)
+        return self.groupings[groups_of].keys_by_group(self.by_id)
 
     def sorted_by_name(self, ids: Iterable[str]) -> list[StateNode]:
         """Return the nodes with these provider IDs, sorted by name."""
@@ -51,15 +51,15 @@ class StateNodes(Record):
     @property
     def starting_ids(self) -> AbstractSet[str]:
         """The provider IDs of the nodes that are not initialized yet."""
-        return self.grouped(_is_initialized).get(False, frozenset())
+        return self.group_nodes(_is_initialized).get(False, frozenset())
 
     @property
     def deleting_ids(self) -> AbstractSet[str]:
         """The provider IDs of the nodes that are being deleted."""
-        return self.grouped(_is_being_deleted).get(True, frozenset())
+        return self.group_nodes(_is_being_deleted).get(True, frozenset())
 
 
-# These two are for `StateNodes.grouped`, so they return the node's one group in a tuple.
+# These two are for `StateNodes.group_nodes`, so they return the node's one group in a tuple.
 def _is_initialized(node: StateNode) -> tuple[bool]:
     return (node.initialized,)
 
@@ -91,7 +91,7 @@ class _Index(Generic[T]):
 
     def all(self, value: str) -> list[T]:
         """Return the objects whose field has this value, in the snapshot's order."""
-        keys = self._grouping.of(self._items).get(value, ())
+        keys = self._grouping.keys_by_group(self._items).get(value, ())
         return [self._items[key] for key in self._order.sort(keys, self._items)]
 
     def last(self, value: str) -> T | None:

@@ -133,11 +133,11 @@ class ExistingNode:
             return False
         pod = request.pod
         self.pods.append(pod)
-        self._room = room.subtract(self._room, request.needs)
+        self._room = room.subtract(self._room, request.requests)
         if requirements != self._requirements:
             self.rejected_keys.clear()
         self._requirements = requirements
-        self._topology.record(pod, self.taints, requirements)
+        self._topology.count_placed_pod(pod, self.taints, requirements)
         self._ports.add(pod)
         self._volumes = merge_claims(self._volumes, request.volumes)
         return True
@@ -151,7 +151,7 @@ class ExistingNode:
         """
         pod = request.pod
         if (
-            not room.fits(request.needs, self._room)
+            not room.fits(request.requests, self._room)
             or not meets_requirements(self._requirements, request.requirements)
             or self._too_many_volumes(request)
             or self._ports.conflicts_with(pod)
@@ -163,15 +163,15 @@ class ExistingNode:
             if not meets_requirements(with_pod, volume_option):
                 continue
             with_volumes = intersect_requirements(with_pod, volume_option.values())
-            # `narrow` applies spread and affinity rules. It returns a refusal if one fails.
-            narrowed = self._topology.narrow(
+            # `narrow_requirements` applies spread and affinity rules. It returns a refusal if one fails.
+            narrowed = self._topology.narrow_requirements(
                 pod, self.taints, request.strict_requirements, with_volumes
             )
             if isinstance(narrowed, dict) and meets_requirements(with_volumes, narrowed):
                 return intersect_requirements(with_volumes, narrowed.values())
             if isinstance(narrowed, NoDomain) and len(request.volume_requirements) == 1:
-                domain = self._requirements.get(narrowed.label)
-                closed.setdefault(narrowed.label, set()).add(domain)
+                domain = self._requirements.get(narrowed.topology_key)
+                closed.setdefault(narrowed.topology_key, set()).add(domain)
         return None
 
     def _too_many_volumes(self, request: PodToProvision) -> bool:
@@ -201,13 +201,13 @@ class ExistingNodes:
         """
         tolerations = request.pod.spec.tolerations
         requirements = request.requirements
-        cpu_milli = request.needs.get(CPU, 0)
+        cpu_milli = request.requests.get(CPU, 0)
         key = tolerations, tuple(requirements.values()), cpu_milli
         if key in self._candidate_cache:
             return self._candidate_cache[key]
 
         # Nodes with the same profile are checked only once.
-        ids_by_profile = self._nodes.grouped(_NodeProfiler(tuple(sorted(requirements))))
+        ids_by_profile = self._nodes.group_nodes(_NodeProfiler(tuple(sorted(requirements))))
         charge_work(Units.NODE_OR_POD_PASSED * len(ids_by_profile))
         suitable_ids: list[str] = []
         for (free_cpu_milli, taints, labels), ids in ids_by_profile.items():
@@ -236,7 +236,7 @@ _NodeProfile = tuple[int, tuple[Taint, ...], tuple[KarpenterRequirement, ...]]
 
 
 class _NodeProfiler(Record):
-    """A function for `StateNodes.grouped` that groups nodes by their `_NodeProfile`.
+    """A function for `StateNodes.group_nodes` that groups nodes by their `_NodeProfile`.
 
     It is a record so that instances with the same label keys are equal, and share one index. A node
     that is being deleted is in no group.

@@ -66,7 +66,7 @@ class Launches(Record, dict=True):
     snapshot: Snapshot
 
     @cached_property
-    def sold_out(self) -> Mapping[str, SoldOut]:
+    def sold_out_pools(self) -> Mapping[str, SoldOut]:
         """The NodePools that get no instance of some capacity type now, by name."""
         pools = self.snapshot.all(NodePool).items()
         return {name: shortage for name, pool in pools if (shortage := self._find_sold_out(pool))}
@@ -93,8 +93,8 @@ class Launches(Record, dict=True):
         # A NodeClaim is named "<NodePool>-<suffix>". Karpenter deletes it if its launch is refused.
         is_of_pool = claim_name.rpartition("-")[0] == pool_name
         claim_is_gone = is_of_pool and not self.snapshot.get(NodeClaim, claim_name)
-        # The pod's own launch must have been refused. A sold-out pool is reported by `sold_out`.
-        if not pool or not claim_is_gone or pool_name in self.sold_out:
+        # The pod's own launch must have been refused. A sold-out pool is reported by `sold_out_pools`.
+        if not pool or not claim_is_gone or pool_name in self.sold_out_pools:
             return None
         refusals = self._ongoing_refusals(pool)
         if not refusals:
@@ -114,13 +114,17 @@ class Launches(Record, dict=True):
         if allowed != (SPOT,) and not self._is_recent(latest_event(self.snapshot, pool, NO_TYPES)):
             return None
         # The user's `--with` file may have added on-demand to a NodePool that ran out of spot.
-        only_spot_failed = self.snapshot.has_what_if_changes and refusals[0].phrase(Meaning.NO_SPOT)
+        only_spot_failed = self.snapshot.has_what_if_changes and refusals[0].find_phrase(
+            Meaning.NO_SPOT
+        )
         return SoldOut(
             (SPOT,) if only_spot_failed else allowed, len(refusals), _error_phrase(refusals[0])
         )
 
     def _is_recent(self, event: ReportedMessage | None) -> bool:
-        return event is not None and (event.age(self._calendar) or 0) <= _MAX_EVENT_AGE_SECONDS
+        return (
+            event is not None and (event.age_seconds(self._calendar) or 0) <= _MAX_EVENT_AGE_SECONDS
+        )
 
     @cached_property
     def _calendar(self) -> Calendar:
@@ -136,7 +140,7 @@ class Launches(Record, dict=True):
         The NodePool named `except_pool` is left as it is.
         """
         narrowed_pools = []
-        for name, shortage in self.sold_out.items():
+        for name, shortage in self.sold_out_pools.items():
             if name != except_pool and (pool := snapshot.get(NodePool, name)):
                 exclusion = FlexibleRequirement(CAPACITY_TYPE, NOT_IN, shortage.capacity_types)
                 narrowed_pools.append(pool.with_requirements(*pool.requirements, exclusion))
@@ -192,7 +196,7 @@ class Launches(Record, dict=True):
 
 
 def _error_phrase(refusal: ReportedMessage) -> str:
-    phrase = refusal.phrase(Meaning.QUOTA) or refusal.phrase(Meaning.OUT_OF_STOCK)
+    phrase = refusal.find_phrase(Meaning.QUOTA) or refusal.find_phrase(Meaning.OUT_OF_STOCK)
     return phrase.text if phrase else ""
 
 

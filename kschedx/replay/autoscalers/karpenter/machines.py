@@ -2,7 +2,7 @@
 
 Karpenter can launch a node for some pods only if an instance type passes three checks: its labels
 match, it is large enough, and it has an available *offering*, that is, it can be bought in an
-allowed zone as an allowed capacity type (spot, on-demand or reserved). `InstanceTypeFilter.choose`
+allowed zone as an allowed capacity type (spot, on-demand or reserved). `InstanceTypeFilter.choose_instance_types`
 makes these checks. In the code, a `machine` is an instance type.
 
 Upstream: sigs.k8s.io/karpenter pkg/cloudprovider/types.go,
@@ -243,10 +243,10 @@ def unmet_min_values(
 class DaemonOverheadGroup(Record):
     """A group of instance types that would run the same DaemonSets."""
 
-    machines: frozenset[ParsedInstanceType]
+    instance_types: frozenset[ParsedInstanceType]
     pods: Sequence[Pod]
     """One pod for each of those DaemonSets."""
-    needs: ResourceAmounts
+    requests: ResourceAmounts
     """The total resource requests of `pods`."""
     ports: HostPortUsage
 
@@ -273,7 +273,7 @@ class InstanceTypeFilter:
     """Filters the instance types that Karpenter can choose from, and caches the matches.
 
     There can be hundreds of types, and they are filtered for every pod on every planned node. So
-    the set of types that passes each single check is cached, and `choose` intersects such sets.
+    the set of types that passes each single check is cached, and `choose_instance_types` intersects such sets.
     """
 
     def __init__(self, machines: Sequence[ParsedInstanceType]) -> None:
@@ -351,7 +351,7 @@ class InstanceTypeFilter:
         wanted = (requirement for key, requirement in requirements.items() if key != HOSTNAME)
         return self._compatible_types(frozenset(wanted))
 
-    def choose(
+    def choose_instance_types(
         self,
         machines: frozenset[ParsedInstanceType],
         requirements: Requirements,
@@ -370,7 +370,7 @@ class InstanceTypeFilter:
         that says why.
         """
         pod = load.request.pod if load.request is not None else None
-        pod_needs: ResourceAmounts = load.request.needs if load.request is not None else {}
+        pod_needs: ResourceAmounts = load.request.requests if load.request is not None else {}
         needs = room.total(load.taken, pod_needs)
         # Instance types are ruled out if one of their DaemonSets uses a host port of the pod.
         groups = [
@@ -383,7 +383,7 @@ class InstanceTypeFilter:
         if launchable and (relax_min_values or not unmet):
             return launchable, unmet
 
-        tried = machines & frozenset().union(*(group.machines for group in groups))
+        tried = machines & frozenset().union(*(group.instance_types for group in groups))
         large_enough = self._large_enough(machines & with_offering, groups, needs)
         return NoInstanceType(
             _passed_checks(with_labels & tried, with_offering & tried, large_enough),
@@ -405,10 +405,10 @@ class InstanceTypeFilter:
             # Each amount is rounded up to an existing size, so that similar pods hit the cache.
             types_by_resource = (
                 self._types_from_size(resource, bisect_left(self._sizes(resource), amount))
-                for resource, amount in room.total(needs, group.needs).items()
+                for resource, amount in room.total(needs, group.requests).items()
             )
             fitting = self._intersection(
-                machines, group.machines, self._usable_types, *types_by_resource
+                machines, group.instance_types, self._usable_types, *types_by_resource
             )
             result = (result | fitting) if result else fitting
         return result

@@ -124,7 +124,7 @@ class NodePoolChangeSearch(Record):
         pool_requirements = template_requirements(self.node_pool)
         request = pod_to_provision(pod, self.snapshot, self.provisioner.settings)
         missing: dict[_LabelValues, None] = {}
-        for machine in self._candidate_types(pool_requirements, request.needs):
+        for machine in self._candidate_types(pool_requirements, request.requests):
             for offering in machine.offerings:
                 labels = {**machine.requirements, **offering.requirements}
                 suits_pod = any(
@@ -265,11 +265,11 @@ class NodePoolChangeSearch(Record):
         capacity: ResourceAmounts = {}
         for plan in successive_passes(self.plan, snapshot, self.plan(snapshot)):
             stop_if_out_of_work()
-            served.update(pod.key for pods in plan.existing.values() for pod in pods)
+            served.update(pod.key for pods in plan.pods_by_existing_node.values() for pod in pods)
             for node in plan.new_nodes:
                 served.update(pod.key for pod in node.pods)
                 if node.template.name == node_pool.name:
-                    cheapest = sort_by_price(node.machines, node.requirements)[0]
+                    cheapest = sort_by_price(node.instance_types, node.requirements)[0]
                     # A limit can also count nodes, and one node is 1000 thousandths.
                     capacity = room.total(capacity, cheapest.capacity, {room.NODES: 1000})
         return _Growth(frozenset(served), capacity)

@@ -51,7 +51,7 @@ def _is_selected(node_pool: NodePool, pod: Pod) -> bool:
     pool_requirements = without_adjustable_labels(template_requirements(node_pool))
     provider = PROVIDERS.get(node_pool.provider)
     # The provider may set labels that kschedx does not know. The prefix "" matches every label.
-    unknown_prefixes = provider.unknown_labels if provider else ("",)
+    unknown_prefixes = provider.unknown_label_prefixes if provider else ("",)
     for term in node_label_alternatives(pod):
         maybe_supported = (key for key in term if key.startswith(unknown_prefixes))
         well_known = well_known_labels(node_pool.provider).union(maybe_supported)
@@ -77,7 +77,7 @@ def own_pools(node_pools: Iterable[NodePool], pod: Pod) -> tuple[OwnPool, ...]:
 
 
 def _closeness(pool: OwnPool) -> tuple[bool, bool]:
-    return pool.is_selected, not pool.untolerated
+    return pool.is_selected, not pool.untolerated_taint_keys
 
 
 def _untolerated_taint_keys(node_pool: NodePool, pod: Pod) -> tuple[str, ...]:

@@ -57,6 +57,6 @@ def _next_pass_may_add_more(plan: Plan) -> bool:
     grown_pools = {node.template.name for node in plan.new_nodes}
     return any(
         pool in grown_pools and is_caused_by_limits(reason)
-        for refusals in plan.refused.values()
+        for refusals in plan.refusals_by_pod.values()
         for pool, reason in refusals.by_pool.items()
     )

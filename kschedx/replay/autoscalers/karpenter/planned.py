@@ -142,7 +142,7 @@ class Template(Record, dict=True, eq=False):
 
     node_pool: NodePool
     requirements: Requirements
-    machines: frozenset[ParsedInstanceType]
+    instance_types: frozenset[ParsedInstanceType]
     daemons: tuple[DaemonOverheadGroup, ...]
 
     @property
@@ -156,7 +156,7 @@ class Template(Record, dict=True, eq=False):
 
     @cached_property
     def _largest_capacity(self) -> ResourceAmounts:
-        return room.largest(machine.capacity for machine in self.machines)
+        return room.largest(machine.capacity for machine in self.instance_types)
 
     @cached_property
     def machines_within(self) -> Callable[[ResourceAmounts], frozenset[ParsedInstanceType]]:
@@ -164,7 +164,7 @@ class Template(Record, dict=True, eq=False):
         return cached_for_recent(self._find_within, 2)
 
     def _find_within(self, limits: ResourceAmounts) -> frozenset[ParsedInstanceType]:
-        within_limits = self.machines
+        within_limits = self.instance_types
         for name, limit in limits.items():
             if self._largest_capacity.get(name, 0) > limit:
                 within_limits = frozenset(
@@ -203,7 +203,7 @@ class Fit(Record):
     """
 
     requirements: Requirements
-    machines: frozenset[ParsedInstanceType]
+    instance_types: frozenset[ParsedInstanceType]
     reservations: frozenset[str]
 
 
@@ -230,7 +230,7 @@ class PlannedNode:
         `machines` are the instance types that would not exceed the NodePool's limits.
         """
         self.template = template
-        self.machines = machines
+        self.instance_types = machines
         self.host = host
         self.pods: list[Pod] = []
         self.rejected_keys: set[str] = set()
@@ -239,7 +239,7 @@ class PlannedNode:
         Similar pods have the same key. The set is cleared when the node's label requirements
         change.
         """
-        self.needs: ResourceAmounts = {}
+        self.requests: ResourceAmounts = {}
         """The total requests of `pods`. `finish` adds those of the DaemonSets."""
         self.min_values_relaxed = False
         """Whether the node has fewer possible values of a label than `minValues` demands."""
@@ -258,7 +258,7 @@ class PlannedNode:
 
     def evidently_rejects(self, request: PodToProvision) -> bool:
         """Return whether the node lacks the cpu or labels for the pod: a shortcut before `fit`."""
-        is_full = self.needs.get(CPU, 0) + request.needs.get(CPU, 0) > self._max_cpu_for_pods
+        is_full = self.requests.get(CPU, 0) + request.requests.get(CPU, 0) > self._max_cpu_for_pods
         return is_full or not are_compatible(self.requirements, request.requirements)
 
     def fit(self, request: PodToProvision, *, relax_min_values: bool) -> Fit | NodePoolRefusal:
@@ -293,20 +293,20 @@ class PlannedNode:
         """Assign the pod to this node. `fit` is what the method `fit` has returned for the pod."""
         self.pods.append(request.pod)
         # It is 0 before the first pod, and later changes only if instance types drop out.
-        if not self._max_cpu_for_pods or len(fit.machines) < len(self.machines):
+        if not self._max_cpu_for_pods or len(fit.instance_types) < len(self.instance_types):
             self._max_cpu_for_pods = max(
-                machine.allocatable.get(CPU, 0) - group.needs.get(CPU, 0)
+                machine.allocatable.get(CPU, 0) - group.requests.get(CPU, 0)
                 for group in self._daemons
-                for machine in group.machines & fit.machines
+                for machine in group.instance_types & fit.instance_types
             )
-        self.machines = fit.machines
+        self.instance_types = fit.instance_types
         self._volumes = merge_claims(self._volumes, request.volumes)
-        self.needs = room.total(self.needs, request.needs)
+        self.requests = room.total(self.requests, request.requests)
         if fit.requirements != self.requirements:
             self.rejected_keys.clear()
         self.requirements = fit.requirements
         self._shared.topology.register_hosts((self.host,))
-        self._shared.topology.record(request.pod, self._taints, fit.requirements)
+        self._shared.topology.count_placed_pod(request.pod, self._taints, fit.requirements)
         for group in self._daemons:
             group.ports.add(request.pod)
         self._shared.reservations.hold(self.host, fit.reservations)
@@ -328,23 +328,25 @@ class PlannedNode:
         # The remaining instance types may run different DaemonSets. The lowest overhead counts.
         least_overhead: ResourceAmounts = {}
         for group in self._daemons:
-            if group.machines.isdisjoint(self.machines):
+            if group.instance_types.isdisjoint(self.instance_types):
                 continue
             if least_overhead:
-                least_overhead = room.smallest(least_overhead, group.needs)
+                least_overhead = room.smallest(least_overhead, group.requests)
             else:
-                least_overhead = group.needs
-        self.needs = room.total(self.needs, least_overhead)
+                least_overhead = group.requests
+        self.requests = room.total(self.requests, least_overhead)
 
     def _types_that_can_attach(
         self, new_volumes: ClaimsByDriver
     ) -> frozenset[ParsedInstanceType] | TooManyVolumes:
         """Return the instance types that can attach these volumes too, or a refusal if none can."""
         if not new_volumes:
-            return self.machines
+            return self.instance_types
         volumes = merge_claims(self._volumes, new_volumes)
-        remaining = frozenset(machine for machine in self.machines if _can_attach(machine, volumes))
-        return remaining or _volume_refusal(self.machines, volumes)
+        remaining = frozenset(
+            machine for machine in self.instance_types if _can_attach(machine, volumes)
+        )
+        return remaining or _volume_refusal(self.instance_types, volumes)
 
     def _fit_with_volume_option(
         self,
@@ -361,11 +363,11 @@ class PlannedNode:
         """
         reason = find_mismatch(with_pod, volume_option, self.template.well_known)
         if reason is not None:
-            return Incompatible(reason, of_volumes=True)
+            return Incompatible(reason, is_about_volumes=True)
         requirements = intersect_requirements(with_pod, volume_option.values())
 
         # Topology spread and pod affinity may narrow the requirements further, as to one zone.
-        narrowed = self._shared.topology.narrow(
+        narrowed = self._shared.topology.narrow_requirements(
             request.pod, self._taints, request.strict_requirements, requirements
         )
         if isinstance(narrowed, NodePoolRefusal):
@@ -375,8 +377,8 @@ class PlannedNode:
             return reason
         requirements = intersect_requirements(requirements, narrowed.values())
 
-        load = NodeLoad(self._daemons, self.needs, request)
-        choice = self._shared.type_filter.choose(
+        load = NodeLoad(self._daemons, self.requests, request)
+        choice = self._shared.type_filter.choose_instance_types(
             machines, requirements, load, relax_min_values=relax_min_values
         )
         if isinstance(choice, NodePoolRefusal):
@@ -420,7 +422,7 @@ def launched_node(planned: PlannedNode, name: str) -> Node:
     The cheapest of the possible instance types is used.
     """
     requirements = planned.requirements
-    machine = sort_by_price(planned.machines, requirements)[0]
+    machine = sort_by_price(planned.instance_types, requirements)[0]
     offerings = [
         offered
         for offered in machine.offerings
@@ -432,11 +434,11 @@ def launched_node(planned: PlannedNode, name: str) -> Node:
         offering.requirements.values(),
     )
     # A label that may still have several values gets the first in alphabetical order. A label with
-    # only forbidden values (`complement`) is left out.
+    # only forbidden values (`excludes_values`) is left out.
     labels = {
         key: min(requirement.values)
         for key, requirement in sorted(final_requirements.items())
-        if requirement.values and not requirement.complement
+        if requirement.values and not requirement.excludes_values
     }
     labels |= _alias_labels(labels, planned.template.node_pool.provider)
     return Node(

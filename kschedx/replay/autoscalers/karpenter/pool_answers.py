@@ -90,7 +90,7 @@ class PoolAnswers(Record):
         """Yield the answers of the NodePools that refuse the pod, then those of skipped ones."""
         refusals = self.plan.refusals_of(self._pod)
         own_pools = {pool.name: pool for pool in self.own_pools}
-        for name in (*refusals, *self.plan.skipped):
+        for name in (*refusals, *self.plan.skip_reason_by_pool):
             if name in refusals:
                 answer = self._answer_for_refusal(name, self.plan)
             else:
@@ -101,9 +101,9 @@ class PoolAnswers(Record):
             # Doubts do not matter for a NodePool whose labels or taints rule out the pod. A
             # redacted snapshot cannot show that: a well-known label under a pseudonym looks like
             # one that no NodePool defines.
-            may_suit = (own_pool is not None and own_pool.suits) or self.snapshot.redacted
-            decided = answer.decided or not may_suit
-            yield replace(answer, is_own=own_pool is not None, decided=decided)
+            may_suit = (own_pool is not None and own_pool.suits_pod) or self.snapshot.redacted
+            decided = answer.is_decided or not may_suit
+            yield replace(answer, is_target_pool=own_pool is not None, is_decided=decided)
 
     @property
     def has_misleading_event(self) -> bool:
@@ -121,9 +121,9 @@ class PoolAnswers(Record):
 
     def _obstacle(self, name: str) -> Obstacle | None:
         """Return what holds the NodePool back, whether or not it would take the pod otherwise."""
-        if self.plan.skipped.get(name) == messages.NOT_READY:
+        if self.plan.skip_reason_by_pool.get(name) == messages.NOT_READY:
             return Obstacle.FAULT
-        if sold_out := self.launches.sold_out.get(name):
+        if sold_out := self.launches.sold_out_pools.get(name):
             is_quota = obstacle_in(sold_out.error) is Obstacle.QUOTA
             return Obstacle.QUOTA if is_quota else Obstacle.NO_MACHINE
         refusal = self.plan.refusals_of(self._pod).get(name)
@@ -145,7 +145,7 @@ class PoolAnswers(Record):
         if obstacle is Obstacle.FAULT:  # the NodePool is not Ready
             assert answer.reason is not None
             return GroupAnswer(name, Why.ONCE_READY.of(reason=answer.reason), obstacle=obstacle)
-        sold_out = self.launches.sold_out[name]
+        sold_out = self.launches.sold_out_pools[name]
         reason = Why.SOLD_OUT.of(
             kinds=sold_out.capacity_types, launches=sold_out.launches, error=sold_out.error
         )
@@ -160,29 +160,31 @@ class PoolAnswers(Record):
         return GroupAnswer(
             name,
             zones_unread or reason_of(refusal, template, limits, self.request),
-            decided=not (zones_unread or self._may_know_more(refusal, template)),
-            closeness=_REFUSALS_IN_ORDER.index(type(refusal))
+            is_decided=not (zones_unread or self._may_know_more(refusal, template)),
+            closeness_score=_REFUSALS_IN_ORDER.index(type(refusal))
             if type(refusal) in _REFUSALS_IN_ORDER
             else 0,
         )
 
     def _answer_if_skipped(self, name: str) -> GroupAnswer:
         """Return the answer of a NodePool that Karpenter does not use for any pod."""
-        message = self.plan.skipped[name]
+        message = self.plan.skip_reason_by_pool[name]
         node_pool = self.snapshot.all(NodePool)[name]
         decided = not (name in self.catalogue.incomplete_pools and message in _NO_TYPES_MESSAGES)
         if labels := self.plan.unmet_min_values.get(name):
             return GroupAnswer(name, Why.TOO_FEW_VALUES.of(keys=tuple(labels)), decided)
         if message == messages.OTHER_PROVIDER:
-            return GroupAnswer(name, Why.OTHER_PROVIDER.of(group=node_pool.provider), decided=False)
+            return GroupAnswer(
+                name, Why.OTHER_PROVIDER.of(group=node_pool.provider), is_decided=False
+            )
 
         node_class = node_class_of(node_pool, self.snapshot)
         if message == messages.ALL_TYPES_FILTERED_OUT and node_class is not None:
             # The cause may be that the node class has no subnet in any zone of the NodePool.
             zones = template_requirements(node_pool).get(ZONE)
             subnet_zones = tuple(sorted({subnet.zone for subnet in node_class.status.subnets}))
-            # With `complement`, the values are forbidden zones, so the allowed ones are not known.
-            allowed_zones = zones.values if zones and not zones.complement else None
+            # With `excludes_values`, the values are forbidden zones, so the allowed ones are not known.
+            allowed_zones = zones.values if zones and not zones.excludes_values else None
             if (
                 allowed_zones is not None
                 and subnet_zones
@@ -215,7 +217,7 @@ class PoolAnswers(Record):
         """
         node_class = template.node_pool.spec.template.spec.node_class_ref
         lacks_type_in_zone = isinstance(refusal, NoInstanceType) and ZONE in refusal.requirements
-        fails_zone_rule = isinstance(refusal, NoDomain) and refusal.label == ZONE
+        fails_zone_rule = isinstance(refusal, NoDomain) and refusal.topology_key == ZONE
         if not lacks_type_in_zone and not fails_zone_rule:
             return None
         is_on_ec2 = PROVIDERS[node_class.group].ec2 is not None
@@ -230,7 +232,7 @@ class PoolAnswers(Record):
         """
         may_have_other_types = template.name in self.catalogue.incomplete_pools
         if isinstance(refusal, Incompatible) and isinstance(refusal.reason, UnknownLabel):
-            unknown_prefixes = PROVIDERS[template.node_pool.provider].unknown_labels
+            unknown_prefixes = PROVIDERS[template.node_pool.provider].unknown_label_prefixes
             # In a redacted snapshot, a pseudonym may hide that the label has such a prefix.
             may_be_hidden = bool(unknown_prefixes) and self.snapshot.redacted
             return may_be_hidden or refusal.reason.label.startswith(unknown_prefixes)
@@ -246,8 +248,8 @@ class PoolAnswers(Record):
         }
         return (
             may_have_other_types
-            or bool(unknown_labels(must_be_absent, template.machines))
-            or any(_may_offer(name, amount, template) for name, amount in refusal.needs.items())
+            or bool(unknown_labels(must_be_absent, template.instance_types))
+            or any(_may_offer(name, amount, template) for name, amount in refusal.requests.items())
         )
 
 
@@ -257,7 +259,7 @@ def _may_offer(resource: str, amount: int, template: Template) -> bool:
     This can be true for ephemeral storage, because the node class sets the disk size. It can also
     be true for resources that kschedx's EC2 table lacks, such as those under "vpc.amazonaws.com/".
     """
-    machines = template.machines
+    machines = template.instance_types
     if resource == EPHEMERAL_STORAGE:  # the node class sets the size of the disk
         return all(machine.allocatable.get(resource, 0) < amount for machine in machines)
     is_missing_from_table = resource.startswith(UNKNOWN_RESOURCES)

@@ -88,7 +88,7 @@ class Plan(Record, dict=True):
 
     node_pools: tuple[str, ...] = ()
     """Names of the usable NodePools, in the order in which they are tried."""
-    skipped: Mapping[str, str] = field(default_factory=dict)
+    skip_reason_by_pool: Mapping[str, str] = field(default_factory=dict)
     """The reason why each unusable NodePool is skipped, by NodePool name."""
     rejected: Mapping[str, str] = field(default_factory=dict)
     """Karpenter's reason for ignoring each invalid pending pod, keyed by "namespace/name"."""
@@ -105,13 +105,13 @@ class Plan(Record, dict=True):
     """
     waiting: Sequence[Pod] = ()
     """The pods for which the pass seeks a node."""
-    existing: Mapping[str, tuple[Pod, ...]] = field(default_factory=dict)
+    pods_by_existing_node: Mapping[str, tuple[Pod, ...]] = field(default_factory=dict)
     """The pending pods that fit on existing or starting nodes, by node name."""
     starting: tuple[StateNode, ...] = ()
     """The nodes and launched NodeClaims that are not initialized yet."""
     new_nodes: tuple[PlannedNode, ...] = ()
     """The nodes that Karpenter would launch."""
-    refused: Mapping[str, NodePoolRefusals] = field(default_factory=dict)
+    refusals_by_pod: Mapping[str, NodePoolRefusals] = field(default_factory=dict)
     """The reasons for each pod that was tried but gets no node, by "namespace/name"."""
     templates: Mapping[str, Template] = field(default_factory=dict)
     """The usable NodePools with the instance types that they allow, by name."""
@@ -129,7 +129,7 @@ class Plan(Record, dict=True):
 
     def refusals_of(self, pod: Pod) -> Mapping[str, NodePoolRefusal]:
         """Return why each NodePool adds no node for the pod, by NodePool name."""
-        return self.refused[pod.key].by_pool if pod.key in self.refused else {}
+        return self.refusals_by_pod[pod.key].by_pool if pod.key in self.refusals_by_pod else {}
 
 
 class Provisioner:
@@ -202,8 +202,10 @@ class Provisioner:
             waiting=waiting,
         )
         if not node_pools or not waiting:
-            refused = {pod.key: NodePoolRefusals(overall=messages.NO_NODE_POOLS) for pod in waiting}
-            return replace(empty_plan, refused=refused)
+            refused = {
+                pod.key: NodePoolRefusals(for_all_pools=messages.NO_NODE_POOLS) for pod in waiting
+            }
+            return replace(empty_plan, refusals_by_pod=refused)
 
         templates = self._templates((_without_limits(node_pools), daemon_pods_of(snapshot)))
         limits = _limits_left(node_pools, nodes)
@@ -213,12 +215,12 @@ class Provisioner:
         return replace(
             empty_plan,
             node_pools=tuple(template.name for template in templates.usable),
-            skipped=skipped | templates.skipped,
+            skip_reason_by_pool=skipped | templates.skipped,
             unmet_min_values=templates.unmet_min_values,
-            existing=run.existing.pods,
+            pods_by_existing_node=run.existing.pods,
             starting=tuple(nodes.sorted_by_name(nodes.starting_ids)),
             new_nodes=tuple(run.planned),
-            refused=refused,
+            refusals_by_pod=refused,
             unused_limits=pass_input.limits,
             templates={template.name: template for template in templates.usable},
         )
@@ -272,7 +274,7 @@ def _limits_left(node_pools: Iterable[NodePool], nodes: StateNodes) -> dict[str,
     unused: dict[str, ResourceAmounts] = {
         pool.name: to_thousandths(pool.spec.limits) for pool in node_pools
     }
-    for (name, capacity), node_ids in nodes.grouped(_pool_and_capacity).items():
+    for (name, capacity), node_ids in nodes.group_nodes(_pool_and_capacity).items():
         if unused.get(name):
             total = {resource: amount * len(node_ids) for resource, amount in capacity}
             unused[name] = room.subtract(unused[name], total)
@@ -280,13 +282,13 @@ def _limits_left(node_pools: Iterable[NodePool], nodes: StateNodes) -> dict[str,
 
 
 def _pool_and_capacity(node: StateNode) -> list[tuple[str, tuple[tuple[str, int], ...]]]:
-    """Return the node's key for `StateNodes.grouped`; empty if it counts against no limits."""
+    """Return the node's key for `StateNodes.group_nodes`; empty if it counts against no limits."""
     name = node.labels.get(NODE_POOL)
     return [(name, tuple(node.capacity.items()))] if name and not node.is_being_deleted else []
 
 
 def _hostname_keys(node: StateNode) -> list[str]:
-    """Return the node's hostname for `StateNodes.grouped`; empty if it is being deleted."""
+    """Return the node's hostname for `StateNodes.group_nodes`; empty if it is being deleted."""
     return [] if node.is_being_deleted else [node.host]
 
 
@@ -331,7 +333,7 @@ class _Pass:
         )
         reservations = Reservations(templates.with_reservations)
         self._shared = SharedPassState(self._topology, reservations, market)
-        self._topology.register_hosts(pass_input.nodes.grouped(_hostname_keys))
+        self._topology.register_hosts(pass_input.nodes.group_nodes(_hostname_keys))
         shared = ExistingNodeContext(
             snapshot, market, templates.daemon_pods, self._topology, pass_input.limits.keys()
         )
@@ -385,7 +387,7 @@ class _Pass:
                 return None
             # Dropping preferences cannot help a pod with resource claims. A pod that waits for a
             # reservation keeps them, because it may get the reservation later.
-            if reason.overall is messages.DEVICE_CLAIMS or _is_postponed(reason):
+            if reason.for_all_pools is messages.DEVICE_CLAIMS or _is_postponed(reason):
                 return reason
             relaxed = relax(request.pod, tolerate_preferences=self._templates.tolerate_preferences)
             if relaxed is None:
@@ -398,7 +400,7 @@ class _Pass:
     def _place(self, request: PodToProvision) -> NodePoolRefusals | None:
         """Put the pod on an existing, planned or new node. Return None if that succeeds."""
         if request.pod.spec.resource_claims:
-            return NodePoolRefusals(overall=messages.DEVICE_CLAIMS)
+            return NodePoolRefusals(for_all_pools=messages.DEVICE_CLAIMS)
         nodes = self.existing.candidates(request)
         charge_work(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(nodes))
         # A rejection can be remembered unless it may depend on where other pods are placed.
@@ -422,7 +424,7 @@ class _Pass:
             if not isinstance(fit, Postponed):
                 node.rejected_keys.add(request.equivalence_key)
         if not self._templates.usable:
-            return NodePoolRefusals(overall=messages.NO_USABLE_POOL)
+            return NodePoolRefusals(for_all_pools=messages.NO_USABLE_POOL)
         return self._make_node(request, cacheable=cacheable)
 
     def _make_node(self, request: PodToProvision, *, cacheable: bool) -> NodePoolRefusals | None:
@@ -443,7 +445,7 @@ class _Pass:
             if isinstance(fit, Fit):
                 self._add_new_node(node, request, fit)
                 return None
-            if isinstance(fit, NoInstanceType) and len(machines) < len(template.machines):
+            if isinstance(fit, NoInstanceType) and len(machines) < len(template.instance_types):
                 # The limits have ruled out some instance types, so they may be the real cause.
                 fit = replace(fit, unused_limits=self._limits[template.name])
             reasons[template.name] = fit
@@ -466,7 +468,7 @@ class _Pass:
         node.add(request, fit)
         self.planned.append(node)
         name = node.template.name
-        used = self._shared.type_filter.largest_capacity(node.machines)
+        used = self._shared.type_filter.largest_capacity(node.instance_types)
         self._limits[name] = room.subtract(self._limits[name], used)
 
     def _types_within_limits(
@@ -475,7 +477,7 @@ class _Pass:
         """Return the instance types that the NodePool's limits still allow, or else a refusal."""
         unused_limits = self._limits[template.name]
         if unused_limits.get(room.NODES) == 0:  # it limits the number of nodes, and has them all
-            return LimitReached(template.name, unused_limits, nodes=True)
+            return LimitReached(template.name, unused_limits, is_node_limit=True)
         return template.machines_within(unused_limits) or LimitReached(template.name, unused_limits)
 
     def _finish(self, refused: dict[str, NodePoolRefusals]) -> None:
@@ -488,13 +490,15 @@ class _Pass:
         kept = []
         for node in self.planned:
             node.finish()
-            if len(node.machines) > MAX_INSTANCE_TYPES:
-                cheapest = sort_by_price(node.machines, node.requirements)[:MAX_INSTANCE_TYPES]
-                node.machines = frozenset(cheapest)
-            unmet = unmet_min_values(node.machines, node.requirements)
+            if len(node.instance_types) > MAX_INSTANCE_TYPES:
+                cheapest = sort_by_price(node.instance_types, node.requirements)[
+                    :MAX_INSTANCE_TYPES
+                ]
+                node.instance_types = frozenset(cheapest)
+            unmet = unmet_min_values(node.instance_types, node.requirements)
             if unmet and self._settings.strict_min_values:
                 reason = MinValuesNotMet(node.template.name, tuple(sorted(unmet)))
-                refused |= {pod.key: NodePoolRefusals(overall=reason) for pod in node.pods}
+                refused |= {pod.key: NodePoolRefusals(for_all_pools=reason) for pod in node.pods}
             else:
                 kept.append(node)
         self.planned = kept
@@ -515,6 +519,6 @@ def pod_to_provision(pod: Pod, snapshot: Snapshot, settings: KarpenterSettings) 
 def _largest_first(request: PodToProvision) -> tuple[int, int, str, str]:
     """Return Karpenter's sort key for pods: most cpu first, then most memory, then oldest."""
     metadata = request.pod.metadata
-    needs = request.needs
+    needs = request.requests
     created = metadata.creation_timestamp or ""
     return -needs.get(CPU, 0), -needs.get(MEMORY, 0), created, metadata.uid or request.pod.key

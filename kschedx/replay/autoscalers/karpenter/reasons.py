@@ -56,11 +56,13 @@ def reason_of(
         case Untolerated():
             return Why.UNTOLERATED.of(taints=tuple(map(str, refusal.taints)))
         case Incompatible():
-            return _labels(refusal.reason, of_volumes=refusal.of_volumes)
-        case LimitReached(nodes=True):
+            return _labels(refusal.reason, of_volumes=refusal.is_about_volumes)
+        case LimitReached(is_node_limit=True):
             return Why.NODE_LIMIT.of(limit=str(limits[room.NODES]))
         case LimitReached():
-            return _exhausted_limit(refusal.unused_limits, limits, template.machines, Why.LIMIT)
+            return _exhausted_limit(
+                refusal.unused_limits, limits, template.instance_types, Why.LIMIT
+            )
         case NoDomain():
             return _no_domain_reason(refusal)
         case NoInstanceType():
@@ -95,7 +97,7 @@ def _values_phrase(requirement: KarpenterRequirement, if_allowed: Why) -> Reason
     limits = (requirement.at_least, requirement.at_most, requirement.min_values)
     if not requirement.values or any(limit is not None for limit in limits):
         return Why.QUOTED.of(text=messages.condition_text(requirement))
-    lists_forbidden_values = requirement.complement
+    lists_forbidden_values = requirement.excludes_values
     why = Why.NOT_IN if lists_forbidden_values else if_allowed
     return why.of(text=messages.values_text(requirement, ", "))
 
@@ -127,7 +129,7 @@ def _exhausted_limit(
 
 def _no_domain_reason(refusal: NoDomain) -> Reason:
     """Return the reason for a spread or affinity rule that no domain, such as a zone, meets."""
-    label = refusal.label.removeprefix("topology.kubernetes.io/")
+    label = refusal.topology_key.removeprefix("topology.kubernetes.io/")
     counts = tuple(
         Why.DOMAIN_HAS.of(domain=domain, count=count)
         for domain, count in sorted(refusal.counts.items())
@@ -148,23 +150,25 @@ def _no_instance_type_reason(
     wanted = refusal.requirements
     with_labels = [
         instance_type
-        for instance_type in template.machines
+        for instance_type in template.instance_types
         if are_compatible(instance_type.requirements, wanted)
     ]
     if not with_labels:
-        return _unmet_requirement(wanted.values(), template.machines)
+        return _unmet_requirement(wanted.values(), template.instance_types)
     with_offering = [
         instance_type for instance_type in with_labels if instance_type.has_offering(wanted)
     ]
     if not with_offering:
         return _missing_offering(wanted, with_labels)
-    groups = [group for group in template.daemons if not group.machines.isdisjoint(with_offering)]
+    groups = [
+        group for group in template.daemons if not group.instance_types.isdisjoint(with_offering)
+    ]
     if all(group.ports.conflicts_with(request.pod) for group in groups):
         return Reason(Why.HOST_PORT)
     large_enough = [
         instance_type
         for instance_type in with_offering
-        if room.fits(request.needs, instance_type.allocatable)
+        if room.fits(request.requests, instance_type.allocatable)
     ]
     # `unused_limits` is set only if the limits have ruled out some types.
     if refusal.unused_limits and large_enough:
@@ -220,11 +224,11 @@ def _too_large_reason(
     machines: Collection[ParsedInstanceType], template: Template, request: PodToProvision
 ) -> Reason:
     """Return a reason about a resource of which the pod needs more than any instance type has."""
-    daemons = [group for group in template.daemons if not group.machines.isdisjoint(machines)]
-    for name in sorted(request.needs):
-        requested = request.needs[name]
+    daemons = [group for group in template.daemons if not group.instance_types.isdisjoint(machines)]
+    for name in sorted(request.requests):
+        requested = request.requests[name]
         largest = max(instance_type.allocatable.get(name, 0) for instance_type in machines)
-        daemon_overhead = min((group.needs.get(name, 0) for group in daemons), default=0)
+        daemon_overhead = min((group.requests.get(name, 0) for group in daemons), default=0)
         if requested + daemon_overhead <= largest:
             continue
         if not largest:

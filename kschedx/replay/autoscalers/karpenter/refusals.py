@@ -53,7 +53,7 @@ class Incompatible(NodePoolRefusal):
     """The requirements of the pod or of its volumes are incompatible with the NodePool."""
 
     reason: UnknownLabel | Clashes
-    of_volumes: bool = False
+    is_about_volumes: bool = False
     """Whether the requirements are those of the pod's volumes, and not of the pod itself."""
 
 
@@ -62,7 +62,7 @@ class NoDomain(NodePoolRefusal):
 
     rule: str
     """The kind of rule: "topology spread", "pod affinity" or "pod anti-affinity"."""
-    label: str
+    topology_key: str
     """The rule's topology key."""
     counts: Mapping[str, int]
     """The number of matching pods in each topology domain."""
@@ -78,7 +78,7 @@ class LimitReached(NodePoolRefusal):
     node_pool: str
     unused_limits: ResourceAmounts
     """The remaining amount of each resource that the NodePool limits."""
-    nodes: bool = False
+    is_node_limit: bool = False
     """Whether it is the limit on the number of nodes that is reached."""
 
 
@@ -117,7 +117,7 @@ class NoInstanceType(NodePoolRefusal):
     passed_checks: PassedChecks
     requirements: Requirements
     """The label requirements of the NodePool and the pod together."""
-    needs: ResourceAmounts
+    requests: ResourceAmounts
     """The pod's resource requests, in thousandths."""
     daemons: tuple[Sequence[Pod], ...]
     """The DaemonSet pods of each group of instance types that was tried."""
@@ -162,7 +162,7 @@ class NodePoolRefusals(Record):
     """The reasons why a pod gets no new node, one for each NodePool."""
 
     by_pool: Mapping[str, NodePoolRefusal] = field(default_factory=dict)
-    overall: NodePoolRefusal | None = None
+    for_all_pools: NodePoolRefusal | None = None
     """A reason for adding no node that applies to all NodePools.
 
     If it is set, it is used instead of the separate reasons in `by_pool`.

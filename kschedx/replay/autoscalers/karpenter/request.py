@@ -27,7 +27,7 @@ class PodToProvision(Record, dict=True):
     """
 
     pod: Pod
-    needs: ResourceAmounts
+    requests: ResourceAmounts
     """The pod's resource requests, in thousandths."""
     requirements: Requirements
     """The pod's requirements on node labels, including its highest-weighted preference."""

@@ -38,7 +38,7 @@ class KarpenterRequirement(Record):
 
     key: str
     values: frozenset[str] = frozenset()
-    complement: bool = False
+    excludes_values: bool = False
     """Whether `values` lists the forbidden values instead of the allowed ones."""
     at_least: int | None = None
     """The inclusive lower bound for a label with an integer value; None if there is none."""
@@ -49,7 +49,7 @@ class KarpenterRequirement(Record):
 
     def allows(self, value: str) -> bool:
         is_listed = value in self.values
-        is_in_set = not is_listed if self.complement else is_listed
+        is_in_set = not is_listed if self.excludes_values else is_listed
         return is_in_set and _is_within_bounds(value, self.at_least, self.at_most)
 
     def intersect(self, other: KarpenterRequirement) -> KarpenterRequirement:
@@ -60,12 +60,12 @@ class KarpenterRequirement(Record):
         )
         if low is not None and high is not None and low > high:
             return KarpenterRequirement(self.key, min_values=min_values)  # allows no value
-        is_complement = self.complement and other.complement
+        is_complement = self.excludes_values and other.excludes_values
         if is_complement:
             values = self.values | other.values
-        elif self.complement:
+        elif self.excludes_values:
             values = other.values - self.values
-        elif other.complement:
+        elif other.excludes_values:
             values = self.values - other.values
         else:
             values = self.values & other.values
@@ -80,10 +80,10 @@ class KarpenterRequirement(Record):
         low, high = _tightest_bounds(self, other)
         if low is not None and high is not None and low > high:
             return False
-        if self.complement and other.complement:
+        if self.excludes_values and other.excludes_values:
             return True
-        if self.complement or other.complement:
-            listed, excluded = (other, self) if self.complement else (self, other)
+        if self.excludes_values or other.excludes_values:
+            listed, excluded = (other, self) if self.excludes_values else (self, other)
             values = listed.values - excluded.values
         else:
             values = self.values & other.values
@@ -97,7 +97,7 @@ class KarpenterRequirement(Record):
 
         A requirement that has only a numeric bound, such as Gt, counts as Exists.
         """
-        if self.complement:
+        if self.excludes_values:
             return NOT_IN if self.values else EXISTS
         return IN if self.values else DOES_NOT_EXIST
 
@@ -148,7 +148,7 @@ def _normalize_values(key: str, values: Iterable[str]) -> frozenset[str]:
 @lru_cache
 def any_value_requirement(key: str) -> KarpenterRequirement:
     """Return a requirement that allows any value for the label."""
-    return KarpenterRequirement(key, complement=True)
+    return KarpenterRequirement(key, excludes_values=True)
 
 
 @lru_cache(maxsize=65536)
@@ -165,7 +165,7 @@ def requirement_of(item: NodeSelectorRequirement) -> KarpenterRequirement:
         )
     # NotIn forbids its values, and Exists forbids none.
     values = _normalize_values(item.key, item.values if item.operator == NOT_IN else ())
-    return KarpenterRequirement(key, values, complement=True, min_values=min_values)
+    return KarpenterRequirement(key, values, excludes_values=True, min_values=min_values)
 
 
 def _bound_requirement(
@@ -178,7 +178,7 @@ def _bound_requirement(
         bound += 1
     if operator == LESS_THAN:
         bound -= 1
-    requirement = KarpenterRequirement(key, complement=True, min_values=min_values)
+    requirement = KarpenterRequirement(key, excludes_values=True, min_values=min_values)
     if operator in (GREATER_THAN, _AT_LEAST):
         return replace(requirement, at_least=bound)
     return replace(requirement, at_most=bound)

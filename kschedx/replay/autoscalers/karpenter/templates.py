@@ -76,8 +76,8 @@ class Templates:
         requirements = template_requirements(node_pool)
         # The instance types are filtered for an empty node, without pods or DaemonSets.
         without_daemons = DaemonOverheadGroup.of(machines)
-        choice = self._type_filter.choose(
-            without_daemons.machines,
+        choice = self._type_filter.choose_instance_types(
+            without_daemons.instance_types,
             requirements,
             NodeLoad((without_daemons,), {}),
             relax_min_values=self._relax_min_values,

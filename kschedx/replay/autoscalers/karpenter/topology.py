@@ -82,7 +82,7 @@ class Topology:
         If a new pod matches the rule of pod A, it must not be placed in A's topology domain.
         """
         # Visit only the nodes with a pod whose anti-affinity covers a waiting pod's namespace.
-        ids_by_namespace = nodes.grouped(_repelled_namespaces)
+        ids_by_namespace = nodes.group_nodes(_repelled_namespaces)
         repelling_ids: set[str] = set()
         for namespace in (None, *self._waiting_namespaces):  # None stands for any namespace
             repelling_ids.update(ids_by_namespace.get(namespace, ()))
@@ -116,7 +116,7 @@ class Topology:
         has_own_rules = bool(self._rules.by_owner.get(pod.key))
         return has_own_rules or any(rule.selects(pod) for rule in inverse_rules)
 
-    def narrow(
+    def narrow_requirements(
         self,
         pod: Pod,
         taints: Sequence[Taint],
@@ -144,7 +144,9 @@ class Topology:
             allowed_by_rules.append(domains)
         return intersect_requirements(node_requirements, allowed_by_rules)
 
-    def record(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> None:
+    def count_placed_pod(
+        self, pod: Pod, taints: Sequence[Taint], requirements: Requirements
+    ) -> None:
         """Count a newly placed pod in the topology spread and affinity rules that match it.
 
         `taints` and `requirements` are those of the node on which the pod is placed.
@@ -155,8 +157,8 @@ class Topology:
             domains = requirements.get(rule.topology_key, any_value_requirement(rule.topology_key))
             # A planned node may still end up in several domains. Anti-affinity then blocks them
             # all, while the other rules count the pod only if its domain is certain.
-            # With `complement`, the values are forbidden domains and not possible ones.
-            has_one_domain = len(domains.values) == 1 and not domains.complement
+            # With `excludes_values`, the values are forbidden domains and not possible ones.
+            has_one_domain = len(domains.values) == 1 and not domains.excludes_values
             if rule.kind == ANTI_AFFINITY or has_one_domain:
                 rule.record(domains.values)
         for rule in self._inverse_anti_affinities.by_owner.get(pod.key, ()):
@@ -361,7 +363,7 @@ class Domains:
         taints of at least one NodePool there.
         """
         for domain, taints_of_pools in self._taints_by_domain(rule.topology_key).items():
-            if rule.filter.taints_policy != HONOR or any(
+            if rule.node_filter.taints_policy != HONOR or any(
                 not untolerated_taints(taints, pod.spec.tolerations) for taints in taints_of_pools
             ):
                 rule.register((domain,))

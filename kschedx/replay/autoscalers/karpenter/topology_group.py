@@ -127,7 +127,7 @@ class TopologyGroup:
     """The topology key, such as "topology.kubernetes.io/zone"."""
     namespaces: frozenset[str]
     raw_selector: LabelSelector | None
-    filter: TopologyNodeFilter = TopologyNodeFilter()  # noqa: RUF009 - immutable
+    node_filter: TopologyNodeFilter = TopologyNodeFilter()  # noqa: RUF009 - immutable
     max_skew: int = 0
     min_domains: int | None = None
     counts: dict[str, int] = field(default_factory=dict)
@@ -158,7 +158,7 @@ class TopologyGroup:
             for expression in selector.match_expressions
         )
         labels = frozenset(selector.match_labels.items())
-        filter_key = self.filter.identity()
+        filter_key = self.node_filter.identity()
         return (
             self.kind,
             self.topology_key,
@@ -174,7 +174,7 @@ class TopologyGroup:
 
     def counts_pod_on(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> bool:
         """Return whether the rule counts the pod on a node with these taints and requirements."""
-        return self.selects(pod) and self.filter.includes_node(taints, requirements)
+        return self.selects(pod) and self.node_filter.includes_node(taints, requirements)
 
     @property
     def lists_empty_domains(self) -> bool:

@@ -51,7 +51,7 @@ def doubtful_label(planned: PlannedNode, nodes: Collection[Node]) -> str:
     """
     template = planned.template
     requirements = planned.requirements
-    if not (doubtful_keys := unknown_labels(requirements, planned.machines)):
+    if not (doubtful_keys := unknown_labels(requirements, planned.instance_types)):
         return ""
     required_keys: set[str] = set()
     for pod in planned.pods:
@@ -78,7 +78,7 @@ def doubtful_label(planned: PlannedNode, nodes: Collection[Node]) -> str:
         return [key for key in unknown if not _some_node_meets(key, requirements, examples)]
 
     # One instance type without doubts is enough, and its empty list sorts first.
-    keys = min(map(unproven_keys, planned.machines))
+    keys = min(map(unproven_keys, planned.instance_types))
     return keys[0] if keys else ""
 
 

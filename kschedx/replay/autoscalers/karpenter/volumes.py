@@ -58,15 +58,15 @@ def unread_kind(pod: Pod, snapshot: Snapshot) -> str:
     for name in claim_names(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         if claim is None:
-            if not snapshot.read(PersistentVolumeClaim, pod.namespace):
+            if not snapshot.was_read(PersistentVolumeClaim, pod.namespace):
                 return PersistentVolumeClaim.__name__
             continue
         volume_name = claim.spec.volume_name
         class_name = claim.spec.storage_class_name or ""
         if volume_name and snapshot.get(PersistentVolume, volume_name) is None:
-            if not snapshot.read(PersistentVolume):
+            if not snapshot.was_read(PersistentVolume):
                 return PersistentVolume.__name__
-        elif class_name and not volume_name and not snapshot.read(StorageClass):
+        elif class_name and not volume_name and not snapshot.was_read(StorageClass):
             return StorageClass.__name__
     return ""
 

@@ -52,7 +52,7 @@ class Cause(Record):
     A subclass either sets this template or overrides `sentence`.
     """
     has_detail: ClassVar[bool] = True
-    """Whether `detail` adds anything to `subject`."""
+    """Whether `detail` adds anything to `short_label`."""
 
     @property
     def outcome(self) -> FilterResult:
@@ -69,7 +69,7 @@ class Cause(Record):
         """Return the independent clauses of `sentence`. Most causes have one."""
         return (self.sentence(),)
 
-    def shared_sentence(self) -> str:
+    def pod_independent_sentence(self) -> str:
         """Describe the cause without pod-specific names, so that similar pods get the same text."""
         return self.sentence()
 
@@ -77,26 +77,26 @@ class Cause(Record):
         """Return the cause's values by field name, for JSON reports and for `fixed_sentence`."""
         return {name: getattr(self, name) for name in self.__struct_fields__}
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         """Return the cause's short label for a table row, such as "insufficient cpu".
 
         Nodes whose causes have the same code and subject share one row.
         """
         return self.code.replace("-", " ")
 
-    def generic_subject(self) -> str:
+    def generic_label(self) -> str:
         """Return a short label for the cause that omits node-specific values.
 
         An example is "untolerated taint team=...:NoSchedule". If many nodes differ only in the
         omitted value, they share one table row with this label.
         """
-        return self.subject()
+        return self.short_label()
 
     def detail(self) -> str:
         """Return details of the cause on one node, which a table shows below the cause's label."""
         return self.sentence() if self.has_detail else ""
 
-    def pattern(self) -> Hashable:
+    def grouping_key(self) -> Hashable:
         """Return a key that is equal for causes that differ only in their amounts.
 
         Nodes are grouped by this key. Causes with equal keys must therefore have the same label,
@@ -104,7 +104,7 @@ class Cause(Record):
         """
         return self
 
-    def short_by(self) -> int | None:
+    def missing_amount(self) -> int | None:
         """Return how much the node lacks for the pod to fit, such as the missing bytes of memory.
 
         This is used to find the node that comes closest to fitting. Return None for a cause without
@@ -144,7 +144,7 @@ class AnyClaimCause(Cause):
     def sentence(self) -> str:
         return self.describe(f"{self.claim_kind} {self.claim}")
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return self.describe(f"claim {self.claim}")
 
 
@@ -169,7 +169,7 @@ class SnapshotLacks(Cause):
     """Whether `what` is the kind and name of one object, and not a description."""
 
     @classmethod
-    def named(cls, kind: str, key: str) -> Self:
+    def for_object(cls, kind: str, key: str) -> Self:
         """Create a cause that says that one object is missing from the snapshot.
 
         `key` is the object's "namespace/name", or only its name if it is cluster-scoped.
@@ -192,7 +192,7 @@ class SnapshotLacks(Cause):
         """Return words such as "no Namespace objects were read"."""
         return f"no {self._missing_objects} were read"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"not checked: {self.describe_lack()}"
 
 
@@ -206,7 +206,7 @@ class NotModelled(Cause):
     what: str
     """A description of the unmodelled rule, such as "allocation of device claims (gpu)"."""
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"not modelled: {self.what}"
 
 

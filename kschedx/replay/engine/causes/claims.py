@@ -1,7 +1,7 @@
 """Causes related to a pod's PersistentVolumeClaims, their volumes and their StorageClasses.
 
 Each class is one reason why the scheduler's volume plugins reject a pod, such as a claim that does
-not exist. `sentence` words the reason in full, `subject` is its short label in a table of nodes,
+not exist. `sentence` words the reason in full, `short_label` is its short label in a table of nodes,
 and `detail` is shown below that label. `Cause` in cause.py documents these methods.
 """
 
@@ -80,12 +80,12 @@ class ClaimNotBound(ClaimCause):
             "binds immediately"
         )
 
-    def shared_sentence(self) -> str:
+    def pod_independent_sentence(self) -> str:
         if self.storage_class and not self.class_exists:
             return f"StorageClass {self.storage_class} does not exist"
         return self.sentence()
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"claim {self.claim} is not bound"
 
 
@@ -130,9 +130,9 @@ class VolumeOutOfReach(ClaimCause):
         return {name: value for name, value in super().facts().items() if name != "terms"}
 
     def sentence(self) -> str:
-        return f"{self.subject()}, {_describe_node_labels(self.has)}"
+        return f"{self.short_label()}, {_describe_node_labels(self.has)}"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"volume of claim {self.claim} is only accessible from {_join_with_or(self.wanted)}"
 
     def detail(self) -> str:
@@ -148,7 +148,7 @@ class BoundVolumeMissing(ClaimCause):
     def sentence(self) -> str:
         return f"PersistentVolume {self.volume} of claim {self.claim} does not exist"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"volume of claim {self.claim} does not exist"
 
     def detail(self) -> str:
@@ -162,7 +162,7 @@ class ProvisionedElsewhere(ClaimCause):
     fixed_sentence = "the volume of {claim} is being provisioned for node {node}"
     node: str
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"volume of claim {self.claim} is being provisioned for another node"
 
     def detail(self) -> str:
@@ -198,7 +198,7 @@ class NoVolumeToBind(ClaimCause):
             return f"{needs}, 0 of {self.volumes} match and are free"
         return f"{needs}, which has no volumes"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"no volume for claim {self.claim}"
 
 
@@ -218,7 +218,7 @@ class TopologyNotAllowed(ClaimCause):
             f"{_join_with_or(self.wanted)}, {_describe_node_labels(self.has)}"
         )
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return (
             f"class {self.storage_class} provisions volumes only for {_join_with_or(self.wanted)}"
         )
@@ -245,10 +245,10 @@ class StorageExhausted(ClaimCause):
             available = "no CSIStorageCapacity applies to the node"
         return f"{claim} needs {need} of class {self.storage_class}, {available}"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"not enough storage of class {self.storage_class}"
 
-    def short_by(self) -> int:
+    def missing_amount(self) -> int:
         return self.size_bytes - self.largest_bytes
 
 
@@ -273,7 +273,7 @@ class StorageClassNotFound(ClaimCause):
     fixed_sentence = "{claim} needs StorageClass {storage_class}, which does not exist"
     storage_class: str
 
-    def shared_sentence(self) -> str:
+    def pod_independent_sentence(self) -> str:
         return f"StorageClass {self.storage_class} does not exist"
 
 
@@ -322,7 +322,7 @@ class VolumeInOtherZone(ClaimCause):
     def _node_label_clause(self) -> str:
         return "the node has no such label" if self.has is None else f"the node has {self.has}"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"volume of claim {self.claim} requires {self.label} {_join_with_or(self.wanted)}"
 
     def detail(self) -> str:

@@ -307,25 +307,25 @@ class RequestFindings(Record):
         return self.resource or f"request {self.request}"
 
     @property
-    def free(self) -> int:
+    def free_count(self) -> int:
         """The number of devices on the node that match the request and can be allocated."""
         return sum(len(group.devices) for group in self.groups if group.obstacle is None)
 
     @property
     def matching_count(self) -> int:
         """The number of devices on the node that match the request, whether free or in use."""
-        return self.free + sum(
+        return self.free_count + sum(
             len(group.devices) for group in self.groups if _is_due_to_other_claims(group.obstacle)
         )
 
     @property
-    def missing(self) -> int:
+    def missing_count(self) -> int:
         """The number of additional devices that the node would need for this device request.
 
         The pod's other requests are ignored.
         """
         if self.count is not None:
-            return max(0, self.count - self.free)
+            return max(0, self.count - self.free_count)
         # A request for all matching devices needs every one of them, and at least one.
         matching = [group for group in self.groups if not isinstance(group.obstacle, NotSelected)]
         blocked = sum(len(group.devices) for group in matching if group.obstacle is not None)
@@ -347,14 +347,14 @@ class RequestFindings(Record):
         device_count = sum(len(group.devices) for group in groups_of_class)
         devices = format_count(device_count, "device")
         reasons = list(_count_devices_by_obstacle(groups_of_class))
-        if len(reasons) == 1 and not self.free:
+        if len(reasons) == 1 and not self.free_count:
             _, text, text_of_all = reasons[0]
             return (f"{devices}, {inflect(device_count, text, text_of_all)}",)
 
         clauses = [f"{count} {text}" for count, text, _ in reasons]
-        if self.free:
-            clauses.append(f"{self.free} free")
-        if self.count is None or self.free:
+        if self.free_count:
+            clauses.append(f"{self.free_count} free")
+        if self.count is None or self.free_count:
             clauses.append(f"{'all' if self.count is None else self.count} needed")
         return prefix_clauses(f"{devices}:", clauses)
 
@@ -453,5 +453,5 @@ def best_alternatives(requests: Sequence[RequestFindings]) -> list[RequestFindin
         request_name = alternative.request.partition("/")[0]  # without the subrequest
         key = alternative.claim, request_name
         best_so_far = best.get(key, alternative)
-        best[key] = min(best_so_far, alternative, key=lambda request: request.missing)
+        best[key] = min(best_so_far, alternative, key=lambda request: request.missing_count)
     return list(best.values())

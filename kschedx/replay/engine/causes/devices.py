@@ -52,14 +52,14 @@ class TooFewDevices(CompoundCause):
         Each request is checked on its own. If a request lists alternatives in `firstAvailable`,
         only the one that is closest to being satisfied is considered.
         """
-        return [request for request in best_alternatives(self.requests) if request.missing]
+        return [request for request in best_alternatives(self.requests) if request.missing_count]
 
     @property
     def missing(self) -> int:
         """The number of additional devices that the node would need for all the pod's requests."""
-        return sum(request.missing for request in self.unmet_requests)
+        return sum(request.missing_count for request in self.unmet_requests)
 
-    def distance(self) -> tuple[bool, bool, int]:
+    def shortage_sort_key(self) -> tuple[bool, bool, int]:
         """Return a sort key for how far the node is from having the devices that the pod needs.
 
         Nodes with matching devices sort first, then nodes with other devices, then nodes with none.
@@ -132,7 +132,7 @@ class NoDevices(TooFewDevices):
             return (f"the node has too few {self._describe_kinds()}",)
         return prefix_clauses(f"needs {self.describe_requests()}, but", on_node)
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"too few {self._describe_kinds()}"
 
 
@@ -150,7 +150,7 @@ class SearchTooLong(TooFewDevices):
             *self._describe_devices_on(self.node),
         )
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"search for {self._describe_kinds()} takes too long"
 
 
@@ -176,7 +176,7 @@ class DevicesElsewhere(DeviceClaimCause):
         users = join_names([f"{namespace}/{pod}" for pod in self.pods])
         return f"{where}, where {users} uses them" if len(self.pods) == 1 else where
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"claim {self.claim} has its devices on {join_names(self.where, 'or')}"
 
 
@@ -220,7 +220,7 @@ class ResourceNotOffered(Cause):
     fixed_sentence = "neither the node nor a DeviceClass offers {resource}"
     resource: str
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"{self.resource} not offered"
 
 
@@ -251,7 +251,7 @@ class PodLevelTooSmall(Cause):
         containers = f"container {self.container}" if self.container else "the containers"
         return f"the pod's {self.resource} {self.kind} does not cover {containers} and the devices"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"pod-level {self.resource} {self.kind} too small"
 
 
@@ -317,11 +317,11 @@ class DeviceClassNotFound(DeviceClaimCause):
     """The request, or "request/subrequest" for an entry of `firstAvailable`."""
     device_class: str
 
-    def shared_sentence(self) -> str:
+    def pod_independent_sentence(self) -> str:
         return f"DeviceClass {self.device_class} does not exist"
 
-    def subject(self) -> str:
-        return self.shared_sentence()
+    def short_label(self) -> str:
+        return self.pod_independent_sentence()
 
 
 class RequestNotSupported(DeviceClaimCause):
@@ -372,7 +372,7 @@ class SelectorFailed(Cause):
         error = self.error.partition("\n")[0]  # further lines mark the position in the expression
         return f"selector {self.selector + 1} of {selector_owner} {fails}: {error}"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return "a device selector fails"
 
 
@@ -429,7 +429,7 @@ class TooManyDevices(DeviceClaimCause):
         needs = format_count(self.before + self.adding, "device")
         return f"{claim} needs {needs}, the maximum is {self.limit}"
 
-    def short_by(self) -> int:
+    def missing_amount(self) -> int:
         return self.before + self.adding - self.limit
 
 

@@ -72,7 +72,7 @@ class GroupAtMinimum(Cause):
     def sentence(self) -> str:
         return f"PodGroup {self.group} needs {format_count(self.min_member, 'pod')} and has no more"
 
-    def shared_sentence(self) -> str:
+    def pod_independent_sentence(self) -> str:
         return "their PodGroups have no more pods than they need"
 
 

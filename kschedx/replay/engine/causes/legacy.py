@@ -2,7 +2,7 @@
 
 Each class is one reason why that old scheduler rejects a node for a pod. The Policy is its
 configuration file, which can add rules about node labels. `sentence` words a reason in full,
-`subject` is its short label in a table of nodes, and `detail` is shown below that label.
+`short_label` is its short label in a table of nodes, and `detail` is shown below that label.
 """
 
 from typing import Final
@@ -35,7 +35,7 @@ class UnhealthyNode(Cause):
     def sentence(self) -> str:
         return f"the node {self._complaint} ({self.detail()})"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"node {self._complaint}"
 
     def detail(self) -> str:
@@ -59,7 +59,7 @@ class LabelNotAsInPolicy(Cause):
             return f"the scheduler's policy requires the label {self.label}"
         return f"the scheduler's policy excludes nodes with the label {self.label}"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"label {self.label} {'missing' if self.required else 'excluded'}"
 
 
@@ -84,5 +84,5 @@ class ServiceElsewhere(Cause):
         why = f", like the node of pod {self.partner}" if self.partner else ""
         return f"the scheduler's policy requires a node with {wanted}{why}"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return "another group of nodes than the Service's pods"

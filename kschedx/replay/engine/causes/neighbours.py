@@ -1,7 +1,7 @@
 """Causes related to other pods: pod affinity, pod anti-affinity and topology spread.
 
 Each class is one reason why the plugin InterPodAffinity or PodTopologySpread rejects a node for a
-pod. `sentence` words the reason in full, and `subject` is its short label in a table of nodes. A
+pod. `sentence` words the reason in full, and `short_label` is its short label in a table of nodes. A
 cause sets `default_outcome` to UNSCHEDULABLE if evicting other pods could help.
 """
 
@@ -27,7 +27,7 @@ class AffinityUnreadable(CompoundCause):
     def clauses(self) -> tuple[str, ...]:
         return prefix_clauses("the pod's affinity is invalid:", self.complaint.split("; "))
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return "invalid affinity"
 
 
@@ -40,7 +40,7 @@ class AffinityLabelMissing(Cause):
     topology_key: str
     selector: str
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"no label {self.topology_key} for pod affinity"
 
 
@@ -68,7 +68,7 @@ class PodAffinityNotMet(Cause):
             f"{self.where}{all_terms}{elsewhere}"
         )
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"no pod matches its affinity by {self.topology_key}"
 
 
@@ -98,7 +98,7 @@ class PodAntiAffinityConflict(CompoundCause):
             f"the pod's anti-affinity excludes {self.selector}",
         )
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"pod anti-affinity by {self.topology_key}"
 
 
@@ -126,7 +126,7 @@ class RepelledByPod(Cause):
             f"whose anti-affinity excludes {self.selector}"
         )
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"anti-affinity of running pods by {self.topology_key}"
 
 
@@ -140,7 +140,7 @@ class SpreadLabelMissing(Cause):
     has_detail = False
     topology_key: str
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"no label {self.topology_key} for topology spread"
 
 
@@ -187,8 +187,8 @@ class SkewTooLarge(Cause):
             f"skew {self.skew}, maxSkew {self.max_skew}"
         )
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"would exceed maxSkew over {self.topology_key}"
 
-    def short_by(self) -> int:
+    def missing_amount(self) -> int:
         return self.skew - self.max_skew

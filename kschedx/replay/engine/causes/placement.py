@@ -1,7 +1,7 @@
 """Causes that restrict the nodes on which a pod may run: node names, labels and taints.
 
 Each class is one reason why the scheduler rejects a node for a pod, whatever else runs there.
-`sentence` words the reason in full, `subject` is its short label in a table of nodes, and `detail`
+`sentence` words the reason in full, `short_label` is its short label in a table of nodes, and `detail`
 is shown below that label. `Cause` in cause.py documents these methods.
 """
 
@@ -31,10 +31,10 @@ class UntoleratedTaint(Cause):
     def sentence(self) -> str:
         return f"does not tolerate taint {Taint(self.key, self.value, self.effect)}"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"untolerated taint {Taint(self.key, self.value, self.effect)}"
 
-    def generic_subject(self) -> str:
+    def generic_label(self) -> str:
         return f"untolerated taint {Taint(self.key, '...', self.effect)}"
 
 
@@ -45,7 +45,7 @@ class NodeCordoned(Cause):
     fixed_sentence = "the node is cordoned"
     has_detail = False
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return "cordoned"
 
 
@@ -56,7 +56,7 @@ class OtherNodeNamed(Cause):
     fixed_sentence = "requires node/{node_name} (spec.nodeName)"
     node_name: str
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"requires node/{self.node_name}"
 
 
@@ -69,7 +69,7 @@ class FeatureNotDeclared(Cause):
     def sentence(self) -> str:
         return f"needs {', '.join(self.features)}, which the node's kubelet does not declare"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"feature {', '.join(self.features)} not declared"
 
 
@@ -125,7 +125,7 @@ class NodeAffinityMismatch(Cause):
     def sentence(self) -> str:
         return _describe_mismatch(self.failed, self.alternatives)
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return _describe_requirements(self.failed)
 
     def detail(self) -> str:
@@ -144,7 +144,7 @@ class EnforcedAffinityMismatch(Cause):
     def sentence(self) -> str:
         return f"the scheduler's addedAffinity {_describe_mismatch(self.failed, self.alternatives)}"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"the scheduler's addedAffinity {_describe_requirements(self.failed)}"
 
     def detail(self) -> str:
@@ -176,5 +176,5 @@ class ExcludedByPreFilter(Cause):
     def sentence(self) -> str:
         return f"excluded by {' and '.join(self.plugins)} before the scheduler checks any node"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"excluded by {' and '.join(self.plugins)}"

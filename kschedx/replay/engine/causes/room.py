@@ -45,14 +45,14 @@ class InsufficientResource(Cause):
         )
         return f"needs {need} {self.resource}, {free} of {total} free"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"insufficient {self.resource}"
 
-    def pattern(self) -> Hashable:
+    def grouping_key(self) -> Hashable:
         exceeds_node = self.requested > self.allocatable
         return self.resource, self.preemptible, exceeds_node, self.allocatable == 0
 
-    def short_by(self) -> int:
+    def missing_amount(self) -> int:
         return self.requested + self.used - self.allocatable
 
 
@@ -72,7 +72,7 @@ class TooManyPods(Cause):
     def sentence(self) -> str:
         return f"the node runs {format_count(self.pods, 'pod')}, its maximum is {self.allocatable}"
 
-    def short_by(self) -> int:
+    def missing_amount(self) -> int:
         return self.pods + 1 - self.allocatable
 
 
@@ -110,7 +110,7 @@ class HostPortTaken(Cause):
             f"which pod/{self.holder} uses on {held_address}"
         )
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"{self.describe_port()} in use"
 
     def describe_port(self) -> str:
@@ -135,7 +135,7 @@ class DiskInUse(Cause):
     def sentence(self) -> str:
         return f"{self.disk} is in use {self.detail()} on the node"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"{self.disk} in use"
 
     def detail(self) -> str:
@@ -158,7 +158,7 @@ class ClaimInUse(Cause):
             f"and already in use {self.detail()}"
         )
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"claim {self.claim} is in use by another pod"
 
     def detail(self) -> str:
@@ -188,10 +188,10 @@ class VolumeLimitReached(Cause):
             f"{self.attached} of {self.limit} attached{lingering}"
         )
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"volume limit of {self.driver} reached"
 
-    def short_by(self) -> int:
+    def missing_amount(self) -> int:
         return self.attached + self.adding - self.limit
 
 
@@ -210,7 +210,7 @@ class DriverNotInstalled(Cause):
     def sentence(self) -> str:
         return f"CSI driver {', '.join(self.drivers)} is not installed on the node"
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"CSI driver {', '.join(self.drivers)} not installed"
 
 
@@ -225,7 +225,7 @@ class UncountableClaim(Cause):
     claim: str
     """The PersistentVolumeClaim's "namespace/name"."""
 
-    def subject(self) -> str:
+    def short_label(self) -> str:
         return f"claim {self.claim} does not exist"
 
 

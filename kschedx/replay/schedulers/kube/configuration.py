@@ -60,7 +60,7 @@ class KubeBasedName(Record):
     name: str
     known: KubeBased
     """What kschedx knows about the scheduler of this name."""
-    runs: bool
+    is_known_to_run: bool
     """Whether the snapshot contains evidence that this scheduler is running in the cluster."""
 
 
@@ -265,8 +265,8 @@ def _parse_extender(item: Mapping[str, Any], place: str) -> Extender:
     )
     return Extender(
         as_name(item.get("urlPrefix"), place),
-        filters=bool(item.get("filterVerb")),
-        scores=bool(item.get("prioritizeVerb")),
+        filters_nodes=bool(item.get("filterVerb")),
+        scores_nodes=bool(item.get("prioritizeVerb")),
         preempts=bool(item.get("preemptVerb")),
         ignored_resources=ignored,
     )

@@ -93,7 +93,7 @@ class KubeScheduler(PodByPodScheduler):
                 f"Kubernetes {release.unsupported_version} is an untested version, "
                 f"and is replayed with the rules of {release.version}",
             )
-        elif release.enabled(_DEVICES_GATE) and not release.since(34):
+        elif release.enabled(_DEVICES_GATE) and not release.is_at_least(34):
             # The alpha and beta forms of this feature are replayed with the rules of 1.34.
             self.name += " (untested with device claims)"
         self.accounting = Accounting.of(release)
@@ -111,7 +111,7 @@ class KubeScheduler(PodByPodScheduler):
     def profile_for(self, pod: PodView) -> Profile | None:
         return self.profiles.get(pod.pod.spec.scheduler_name)
 
-    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
+    def pre_enqueue_rejection(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
         """Return why the pod may not enter the scheduling queue, such as a scheduling gate.
 
         Returns None if it may enter. Upstream: PreEnqueue.
@@ -155,17 +155,22 @@ class KubeScheduler(PodByPodScheduler):
         nominated = pod.pod.status.nominated_node_name
         # In these cases, the pod's result may differ from that of its replicas. `Reads.NAME` means
         # that some plugin may read the whole pod, and not only its namespace and spec.
-        if nominated or pod.terminating or profile is None or profile.reads(pod) is Reads.NAME:
+        if (
+            nominated
+            or pod.terminating
+            or profile is None
+            or profile.pod_parts_read(pod) is Reads.NAME
+        ):
             return repr((pod.name, metadata.uid, nominated, pod.terminating)) + shared_key
         return shared_key
 
-    def decisions(self) -> DecisionCache:
-        return DecisionCache(self, self.rules, self.profiles)
+    def new_decision_cache(self) -> DecisionCache:
+        return DecisionCache(self, self.prepare_rules, self.profiles)
 
     def queue(self, rank: Rank) -> SchedulingQueue:
         return SchedulingQueue(self.release, rank)
 
-    def rules(self, pod: PodView, cluster: ClusterView) -> Filters:
+    def prepare_rules(self, pod: PodView, cluster: ClusterView) -> Filters:
         profile = self.profiles[pod.pod.spec.scheduler_name]
         return Filters(profile, pod, cluster, self.profiles)
 
@@ -178,11 +183,11 @@ class KubeScheduler(PodByPodScheduler):
             self.profiles[pod.pod.spec.scheduler_name], pod, cluster, self.profiles
         )
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
         profile = self.profile_for(pod)
         if profile is None:
             return True
-        return any(plugin.reads_beyond_node(pod, cluster) for plugin in profile.filter)
+        return any(plugin.depends_on_other_nodes(pod, cluster) for plugin in profile.filter_plugins)
 
     def device_claims(
         self, pod: PodView, cluster: ClusterView, node: str
@@ -191,7 +196,7 @@ class KubeScheduler(PodByPodScheduler):
             return ()
         view = cluster.nodes[node]
         try:
-            rules = self.rules(pod, cluster)
+            rules = self.prepare_rules(pod, cluster)
             if rules.devices is None:  # the pod needs no devices
                 return ()
             rules.trace(view, every=False)
@@ -222,17 +227,17 @@ class KubeScheduler(PodByPodScheduler):
         out of the attempt, which is faster.
         """
         attempt = Attempt(pod, self.name, self.retry, node_count=len(cluster.nodes))
-        held = self.hold_verdict(pod, cluster)
+        held = self.pre_enqueue_rejection(pod, cluster)
         if held is not None:
             text = ", ".join(scheduler_messages(held, self.release))
-            return replace(attempt, held=held, message=text)
+            return replace(attempt, pre_enqueue_rejection=held, message=text)
         profile = self.profiles[pod.pod.spec.scheduler_name]
         left_out_plugins = self._plugins_probably_enabled(pod)
         if profile.unmodelled or left_out_plugins:
             attempt = replace(
                 attempt,
                 not_modelled=(*profile.not_modelled, *left_out_plugins),
-                may_reject=(*profile.unmodelled_refusers, *left_out_plugins),
+                unmodelled_filters=(*profile.unmodelled_refusers, *left_out_plugins),
             )
         if not cluster.nodes:
             return replace(attempt, message=NO_NODES_MESSAGE)
@@ -258,14 +263,14 @@ class KubeScheduler(PodByPodScheduler):
         The options are those of `_try`. Raises CycleError if a plugin fails.
         """
         pod = attempt.pod
-        filters = self.rules(pod, cluster)
+        filters = self.prepare_rules(pod, cluster)
         attempt = replace(
             attempt,
-            prefilter=filters.rejection,
-            narrowed_to=filters.narrowed_to,
-            narrowed_by=filters.narrowed_by,
+            prefilter_rejection=filters.prefilter_rejection,
+            prefilter_node_names=filters.prefilter_node_names,
+            narrowing_plugins=filters.narrowing_plugins,
         )
-        if attempt.prefilter is not None:
+        if attempt.prefilter_rejection is not None:
             # Preemption is tried on no node here, but the scheduler's message still reports on it.
             futile_preemption = with_unhelpful_nodes(preempt(filters, cluster, {}), cluster)
             return self._finish_unschedulable(attempt, filters, futile_preemption)
@@ -276,7 +281,7 @@ class KubeScheduler(PodByPodScheduler):
             nominated is not None
             and filters.outcome(filters.states, nominated) is FilterResult.FITS
         ):
-            attempt = replace(attempt, winners=(nominated.name,), by_nomination=True)
+            attempt = replace(attempt, best_nodes=(nominated.name,), uses_nominated_node=True)
             return self._with_other_nodes(attempt, filters, cluster, every_rule=every_rule)
 
         if all_nodes:
@@ -285,14 +290,14 @@ class KubeScheduler(PodByPodScheduler):
             traces = filters.traces_for_placing(cluster, may_evict=dry_runs)
         attempt = replace(attempt, traces=traces)
         nominated_trace = filters.trace(nominated, every=False) if nominated is not None else None
-        if attempt.feasible:
+        if attempt.feasible_nodes:
             return self._score(attempt, filters.profile, cluster)
         if attempt.outcome is FilterResult.NOT_CHECKED:
             # The pod may fit after all, so neither preemption nor a message is known.
             return attempt
 
         # No node fits. Preemption can help only where the outcome is UNSCHEDULABLE.
-        narrowed_by = attempt.narrowed_by
+        narrowed_by = attempt.narrowing_plugins
         outcomes = dict.fromkeys(
             traces.nodes_with_outcome(FilterResult.UNSCHEDULABLE), FilterResult.UNSCHEDULABLE
         )
@@ -333,22 +338,22 @@ class KubeScheduler(PodByPodScheduler):
 
     def _score(self, attempt: Attempt, profile: Profile, cluster: ClusterView) -> Attempt:
         """Score the feasible nodes. A nominated node that fits wins regardless of the scores."""
-        feasible = attempt.feasible
+        feasible = attempt.feasible_nodes
         sought = feasible_nodes_to_find(len(attempt.traces), profile.percentage_of_nodes_to_score)
         if sought < len(feasible):
             # The real scheduler would stop at this many nodes that fit, and score only those.
             attempt = replace(
                 attempt, nodes_to_find=sought, nodes_to_find_setting="percentageOfNodesToScore"
             )
-        weights = tuple((plugin.name, weight) for plugin, weight in profile.score)
-        attempt = replace(attempt, weights=weights)
+        weights = tuple((plugin.name, weight) for plugin, weight in profile.weighted_score_plugins)
+        attempt = replace(attempt, score_weights=weights)
         nodes = [cluster.nodes[name] for name in feasible]
         if len(nodes) < 2:  # the scheduler does not score a single node
-            return replace(attempt, winners=attempt.winners or feasible)
+            return replace(attempt, best_nodes=attempt.best_nodes or feasible)
         scores = score_nodes(profile, attempt.pod, cluster, nodes)
         # With an unmodelled score plugin, any of the nodes may win.
-        best_nodes = top_scorers(scores) if profile.scores_known else tuple(sorted(scores))
-        return replace(attempt, scores=scores, winners=attempt.winners or best_nodes)
+        best_nodes = top_scorers(scores) if profile.is_scoring_modelled else tuple(sorted(scores))
+        return replace(attempt, scores=scores, best_nodes=attempt.best_nodes or best_nodes)
 
     def _finish_unschedulable(
         self,
@@ -371,9 +376,11 @@ class KubeScheduler(PodByPodScheduler):
                 attempt = replace(
                     attempt, error=preemption.error, error_cause=preemption.failures[0].cause
                 )
-        rejection = attempt.prefilter
+        rejection = attempt.prefilter_rejection
         # Before 1.32, the message does not mention the nodes that PreFilter has excluded.
-        mentions_excluded_nodes = attempt.narrowed_to is not None and self.release.since(32)
+        mentions_excluded_nodes = (
+            attempt.prefilter_node_names is not None and self.release.is_at_least(32)
+        )
         excluded_reason = scheduler_message(ExcludedByPreFilter(narrowed_by), self.release)
         message = fit_error(
             attempt.node_count,
@@ -391,8 +398,8 @@ def _reasons_per_node(traces: Traces, release: Release) -> list[Sequence[str]]:
     """Return the reasons that the real scheduler gives for each node, in any order."""
     reasons_per_node: list[Sequence[str]] = []
     for group in traces.alike:
-        verdict = group.example.reported_verdict
+        verdict = group.first_trace.reported_verdict
         reasons: Sequence[str] = scheduler_messages(verdict, release) if verdict is not None else ()
-        node_count = len(group.causes)
+        node_count = len(group.causes_by_node)
         reasons_per_node += [reasons] * node_count
     return reasons_per_node

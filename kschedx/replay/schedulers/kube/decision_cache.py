@@ -65,7 +65,7 @@ class _OwnNode(Record):
     @classmethod
     def of(cls, name: str, cluster: ClusterView) -> _OwnNode:
         nodes = cluster.nodes
-        return cls(name, nodes.get(name), cluster.nominated.get(name, ()), len(nodes))
+        return cls(name, nodes.get(name), cluster.nominated_pods.get(name, ()), len(nodes))
 
 
 class _ChangedNodesCache:
@@ -191,16 +191,16 @@ class DecisionCache(Decisions):
         self._cluster = cluster
         has_same_rules = previous and _have_same_rules(previous, cluster)
         rules_token = self._state.rules_token if has_same_rules else object()
-        self._state = _State(nodes, cluster.snapshot, cluster.nominated, rules_token)
+        self._state = _State(nodes, cluster.snapshot, cluster.nominated_pods, rules_token)
 
     def _topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
         """Compute the value of `_CacheEntry.topology_keys` for a pod."""
         if is_one_per_node(pod.pod) and not pod.is_nominated:
             return None  # caching would not pay: the next pod of a DaemonSet looks at another node
-        if self.scheduler.hold_verdict(pod, cluster) is not None:
+        if self.scheduler.pre_enqueue_rejection(pod, cluster) is not None:
             return None
         keys: frozenset[str] = frozenset()
-        for plugin in self._profiles[pod.pod.spec.scheduler_name].filter:
+        for plugin in self._profiles[pod.pod.spec.scheduler_name].filter_plugins:
             plugin_keys = plugin.topology_keys(pod, cluster)
             if plugin_keys is None:
                 return None
@@ -243,7 +243,7 @@ class DecisionCache(Decisions):
         attempt = self.scheduler.attempt(pod, cluster, every_rule=False)
         # A pod is not eligible to preempt again while its victims are terminating.
         is_waiting = attempt.preemption is not None and not attempt.preemption.eligible
-        is_tied_to_node = attempt.narrowed_to == frozenset({own_node.name})
+        is_tied_to_node = attempt.prefilter_node_names == frozenset({own_node.name})
         is_reusable = is_waiting and ignores_other_nodes and is_tied_to_node
         entry.waits_on = own_node if is_reusable else None
         return decision_of(attempt)
@@ -285,8 +285,10 @@ class DecisionCache(Decisions):
         Otherwise, specs that differ only in what no filter reads share their results.
         """
         filters = self._prepare(pod, cluster)
-        plugins = filters.profile.filter
-        reads_more_than_spec = any(plugin.reads(pod) is not Reads.SPEC for plugin in plugins)
+        plugins = filters.profile.filter_plugins
+        reads_more_than_spec = any(
+            plugin.pod_parts_read(pod) is not Reads.SPEC for plugin in plugins
+        )
         if reads_more_than_spec or not _looks_at_each_node(filters):
             return None
         if reads_pods:
@@ -304,7 +306,10 @@ class DecisionCache(Decisions):
         Most nodes reject the pod in a leading filter, and that part is cached. The other filters
         run only on the remaining nodes. Returns None if the pod needs a full scheduling cycle.
         """
-        if is_one_per_node(pod.pod) or self.scheduler.hold_verdict(pod, cluster) is not None:
+        if (
+            is_one_per_node(pod.pod)
+            or self.scheduler.pre_enqueue_rejection(pod, cluster) is not None
+        ):
             return None
         try:
             leading = entry.leading_rejections
@@ -374,7 +379,7 @@ class DecisionCache(Decisions):
             node
             for node in nodes_to_try
             if node.lowest_priority < pod.priority
-            and not dry_runs.is_cached(node, rejections.filters.nominated)
+            and not dry_runs.is_cached(node, rejections.filters.nominated_pods_by_node)
         )
         filters = rejections.filters_for(pod, cluster, nodes_needing_dry_run).reuse_for(
             pod, cluster
@@ -397,7 +402,7 @@ class DecisionCache(Decisions):
         if len(rejections.fitting_nodes) == 1:
             return Decision(tuple(rejections.fitting_nodes), node_count=len(cluster.nodes))
         profile = rejections.filters.profile
-        if not profile.scores_known:  # the profile has a score plugin that is not modelled
+        if not profile.is_scoring_modelled:  # the profile has a score plugin that is not modelled
             return None
         # The order of the nodes does not matter.
         feasible = [cluster.nodes[name] for name in rejections.fitting_nodes]
@@ -415,7 +420,11 @@ class DecisionCache(Decisions):
 
 def _looks_at_each_node(filters: Filters) -> bool:
     """Return whether the PreFilter plugins have left every node to the filters."""
-    return not filters.rejection and filters.narrowed_to is None and not filters.not_checked
+    return (
+        not filters.prefilter_rejection
+        and filters.prefilter_node_names is None
+        and not filters.not_checked
+    )
 
 
 def _anti_affinity_key(pod: PodView, cluster: ClusterView) -> Hashable:
@@ -424,7 +433,7 @@ def _anti_affinity_key(pod: PodView, cluster: ClusterView) -> Hashable:
     The pod's labels would be a poor key, because each pod of a StatefulSet has different ones.
     """
     terms = {term for term, _ in cluster.terms_that_may_repel(pod)}
-    nominated_terms = cluster.nominated.required_anti_terms
+    nominated_terms = cluster.nominated_pods.required_anti_terms
     terms.update(term for term in nominated_terms if term.may_match(pod.namespace, pod.labels))
     return frozenset(terms), frozenset(cluster.namespace_labels(pod.namespace).items())
 
@@ -470,12 +479,12 @@ def _have_same_rules(old: ClusterView, new: ClusterView) -> bool:
 
 def _is_unique_per_node(cluster: ClusterView, label: str) -> bool:
     """Return whether no two nodes have the same value of a label. Nodes may lack the label."""
-    nodes_by_value = cluster.grouped(_group_by_label_value, label)
+    nodes_by_value = cluster.group_nodes(_group_by_label_value, label)
     value_count = len(nodes_by_value) - 1 if None in nodes_by_value else len(nodes_by_value)
     labelled_node_count = len(cluster.nodes) - len(nodes_by_value.get(None, ()))
     return value_count == labelled_node_count
 
 
 def _group_by_label_value(label: str, node: NodeView) -> tuple[str | None]:
-    """Return the node's one group for `ClusterView.grouped`: its value of the label, or None."""
+    """Return the node's one group for `ClusterView.group_nodes`: its value of the label, or None."""
     return (node.labels.get(label),)

@@ -74,7 +74,7 @@ def device_resources(
     names = {name for name, amount in requests if amount > 0 and can_be_provided_by_devices(name)}
     if not names:
         return NO_DEVICE_RESOURCES
-    if cluster.snapshot.read(DEVICE_CLASS.if_loaded):
+    if cluster.snapshot.was_read(DEVICE_CLASS.if_loaded):
         return DeviceResources(backed=frozenset(names & device_classes_by_resource(cluster).keys()))
     unknown = frozenset(name for name in names if not _is_allocatable_anywhere(name, cluster))
     return DeviceResources(unknown=unknown)

@@ -72,39 +72,39 @@ class Filters(PluginRules):
         """
         self.pod = pod
         self.profile = profile
-        self.narrowed_to = None
-        self.narrowed_by = ()
+        self.prefilter_node_names = None
+        self.narrowing_plugins = ()
         self.not_checked = tuple(
             PluginResult(name, (NotModelled(name),)) for name in profile.unmodelled_filters
         )
         self._prepared: dict[str, Prepared] = {}
-        self.rejection = self._pre_filter(cluster)
+        self.prefilter_rejection = self._pre_filter(cluster)
         self.devices_prepared = DYNAMIC_RESOURCES in self._prepared
         """Whether the DynamicResources plugin ran in PreFilter. If not, its PostFilter fails."""
 
         # If PreFilter has ruled out every node, no filter runs.
-        rules = self._applicable_filters(cluster) if self.rejection is None else []
-        self.configured = tuple(plugin.name for plugin in profile.filter)
+        rules = self._applicable_filters(cluster) if self.prefilter_rejection is None else []
+        self.configured_plugins = tuple(plugin.name for plugin in profile.filter_plugins)
         self._use(rules, adjusting=[plugin.name for plugin in profile.pre_filter])
-        states = dict(zip(self.applicable, self.states, strict=True))
+        states = dict(zip(self.applicable_plugins, self.states, strict=True))
         self.devices: PodDevices | None = states.get(DYNAMIC_RESOURCES)
         """The pod's DRA claims and the available devices; None if it needs no devices."""
         fit_state = states.get(NodeResourcesFit.name)
         self._requests: tuple[tuple[str, int], ...] = fit_state.amounts if fit_state else ()
         """The pod's requests that NodeResourcesFit checks, as (resource, amount)."""
         self._served = tuple(served)
-        self.nominated = self._nominated_pods(cluster)
+        self.nominated_pods_by_node = self._nominated_pods(cluster)
 
     def _pre_filter(self, cluster: ClusterView) -> PluginResult | None:
         """Run the PreFilter plugins in order. Return the verdict that rejects all nodes, if any.
 
-        This also fills `_prepared`, `narrowed_to`, `narrowed_by` and `not_checked`.
+        This also fills `_prepared`, `prefilter_node_names`, `narrowing_plugins` and `not_checked`.
         """
         rejection = None
         for plugin in self.profile.pre_filter:
             result = self._prepared[plugin.name] = plugin.prepare(self.pod, cluster)
-            if result.rejects:
-                verdict = PluginResult(plugin.name, result.rejects)
+            if result.rejection_causes:
+                verdict = PluginResult(plugin.name, result.rejection_causes)
                 if verdict.outcome is FilterResult.UNRESOLVABLE:  # no eviction can help
                     return verdict
                 if verdict.outcome is FilterResult.NOT_CHECKED:
@@ -113,20 +113,24 @@ class Filters(PluginRules):
                 else:
                     # As upstream, go on with the other plugins if evictions might still help.
                     rejection = verdict
-            elif result.nodes is not None:
-                before = self.narrowed_to
-                self.narrowed_to = result.nodes if before is None else before & result.nodes
-                self.narrowed_by = tuple(sorted((*self.narrowed_by, plugin.name)))
-                if not self.narrowed_to:  # no node is left, and no single plugin is named for it
+            elif result.allowed_nodes is not None:
+                before = self.prefilter_node_names
+                self.prefilter_node_names = (
+                    result.allowed_nodes if before is None else before & result.allowed_nodes
+                )
+                self.narrowing_plugins = tuple(sorted((*self.narrowing_plugins, plugin.name)))
+                if (
+                    not self.prefilter_node_names
+                ):  # no node is left, and no single plugin is named for it
                     return PluginResult(
-                        "", (ExcludedByPreFilter(self.narrowed_by, simultaneously=True),)
+                        "", (ExcludedByPreFilter(self.narrowing_plugins, simultaneously=True),)
                     )
         return rejection
 
     def _applicable_filters(self, cluster: ClusterView) -> list[tuple[FilterPlugin, Any]]:
         """Return the filter plugins that have something to check for the pod, with their states."""
         rules: list[tuple[FilterPlugin, Any]] = []
-        for plugin in self.profile.filter:
+        for plugin in self.profile.filter_plugins:
             prepared = self._prepared.get(plugin.name)
             if prepared is None and plugin.needs_prefilter:
                 rules.append((_FilterWithoutPreFilter(plugin.name), None))
@@ -221,7 +225,7 @@ class Filters(PluginRules):
         This is for callers that ask where the pod goes, and not why nodes reject it. If
         `may_evict`, full nodes are included too, because preemption could make room there.
         """
-        if self.narrowed_to is not None:
+        if self.prefilter_node_names is not None:
             return self.traces(cluster, every=False)
         remaining, _ = self.split_nodes(cluster)
         names: Collection[str] = remaining
@@ -247,7 +251,7 @@ class Filters(PluginRules):
         nodes = cluster.nodes.values()
         for plugin, state in later:
             number_by_node: dict[NodeView, int] = {}
-            for number, alike in enumerate(plugin.alike_nodes(state, cluster)):
+            for number, alike in enumerate(plugin.group_equivalent_nodes(state, cluster)):
                 number_by_node.update(dict.fromkeys(alike, number))
             numbers.append(map(number_by_node.get, nodes))
         groups = defaultdict(list)
@@ -258,7 +262,7 @@ class Filters(PluginRules):
     def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
         # A pod with a scheduling gate counts as nominated only from 1.37 on.
         gated = self.profile.release.minor >= 37
-        return cluster.nominated.competitors_of(self.pod, self._served, gated=gated)
+        return cluster.nominated_pods.competitors_of(self.pod, self._served, gated=gated)
 
 
 def assume_resolved(
@@ -275,7 +279,7 @@ def assume_resolved(
             filters = Filters(profile, pod, cluster, served)
         except CycleError as error:
             return HypotheticalRules(tuple(resolved), None, str(error))
-        rejection = filters.rejection
+        rejection = filters.prefilter_rejection
         if rejection is None:
             return HypotheticalRules(tuple(resolved), filters)
         claims, pod_without_claims = without_claims(pod, rejection, cluster)
@@ -285,7 +289,7 @@ def assume_resolved(
         else:
             rules = _plugins_to_skip(rejection)
             profile = _without_plugins(profile, rules)
-            resolved.append(IgnoredRejection(rejection, rules=rules))
+            resolved.append(IgnoredRejection(rejection, skipped_plugins=rules))
 
 
 def _plugins_to_skip(rejection: PluginResult) -> tuple[str, ...]:
@@ -300,5 +304,7 @@ def _without_plugins(profile: Profile, names: Collection[str]) -> Profile:
     return replace(
         profile,
         pre_filter=tuple(plugin for plugin in profile.pre_filter if plugin.name not in names),
-        filter=tuple(plugin for plugin in profile.filter if plugin.name not in names),
+        filter_plugins=tuple(
+            plugin for plugin in profile.filter_plugins if plugin.name not in names
+        ),
     )

@@ -61,7 +61,7 @@ def by_importance(pods: Iterable[PodView], release: Release) -> list[PodView]:
     depends on the scheduler's history, so this function sorts them by name.
     Upstream: MoreImportantPod.
     """
-    by_uid = release.since(38)
+    by_uid = release.is_at_least(38)
     return sorted(
         pods, key=lambda pod: (_importance(pod), pod.pod.metadata.uid if by_uid else pod.key)
     )
@@ -79,12 +79,12 @@ class DryRunBudgets:
     """PodDisruptionBudgets, counted the way a preemption dry run counts them."""
 
     def __init__(self, snapshot: Snapshot, release: Release) -> None:
-        self.first_violation_only = release.since(37)
+        self.first_violation_only = release.is_at_least(37)
         """Whether a victim that violates one PodDisruptionBudget is not counted against others.
 
         This matters only for a pod that several budgets cover. It is true from Kubernetes 1.37 on.
         """
-        self.labels_needed = not release.since(38)
+        self.labels_needed = not release.is_at_least(38)
         """Whether empty selectors and pods without labels are ignored for PodDisruptionBudgets.
 
         Preemption works this way before Kubernetes 1.38. A budget with an empty selector then
@@ -208,7 +208,9 @@ def dry_run(
     broken = {victim.key: violated[victim.key] for victim in victims if victim.key in violated}
     candidate = PreemptionCandidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
     # Before 1.38, the real scheduler may evict an equally important pod in place of a victim.
-    if not filters.profile.release.since(38) and (tied := _pods_as_important_as(victims, spared)):
+    if not filters.profile.release.is_at_least(38) and (
+        tied := _pods_as_important_as(victims, spared)
+    ):
         # But a pod that conflicts on its own, as for a host port, is a victim in any order.
         certain_keys = {
             victim.key
@@ -216,10 +218,10 @@ def dry_run(
             if _conflicts(filters, emptied_states, emptied_node, victim)
         }
         replaceable = (victim for victim in victims if victim.key not in certain_keys)
-        candidate = replace(candidate, equivalent_pods=_pods_as_important_as(replaceable, tied))
+        candidate = replace(candidate, alternative_victims=_pods_as_important_as(replaceable, tied))
     if outcome is FilterResult.NOT_CHECKED:
         final_trace = filters.trace_with_states(states, current_node, every=True)
-        candidate = replace(candidate, not_checked=unchecked_rules(final_trace))
+        candidate = replace(candidate, unchecked_rules=unchecked_rules(final_trace))
     return with_rank(candidate, CRITERIA)
 
 
@@ -259,7 +261,7 @@ def _may_outrank(
     """
     best_priority = best.victims[0].priority
     victim_count = len(best.victims)
-    if best.violations or node.lowest_priority < best_priority:
+    if best.budget_violation_count or node.lowest_priority < best_priority:
         return True
     # To win, the node needs fewer victims of that priority, or as many that started later.
     # `least_important` has the node's pods of its lowest priority.
@@ -298,7 +300,7 @@ def preempt(
             ineligible_reason=f"not eligible due to {cause}.",
             ineligible_cause=cause,
             enabled=PREEMPTION in profile.post_filter,
-            undecided_by=profile.unmodelled_post_filters,
+            unchecked_rules=profile.unmodelled_post_filters,
         )
     budgets = DryRunBudgets(cluster.snapshot, profile.release)
     potential = cluster.sort_node_names(
@@ -328,7 +330,7 @@ def preempt(
             still_rejected[name] = result
 
     best_nodes, decided_by = best_candidates(candidates, CRITERIA)
-    unchecked = {rule for candidate in candidates.values() for rule in candidate.not_checked}
+    unchecked = {rule for candidate in candidates.values() for rule in candidate.unchecked_rules}
     unmodelled = (
         profile.unmodelled_preemption_plugins if candidates else profile.unmodelled_post_filters
     )
@@ -340,13 +342,13 @@ def preempt(
         eligible=True,
         tried_nodes=tuple(potential),
         candidates=candidates,
-        still_rejected=still_rejected,
-        no_victims=tuple(no_victims),
-        best=best_nodes,
-        decided_by=decided_by,
+        still_rejecting_nodes=still_rejected,
+        nodes_without_victims=tuple(no_victims),
+        best_nodes=best_nodes,
+        deciding_criterion=decided_by,
         enabled=enabled,
         max_candidates=sample_size if sample_size < len(candidates) else None,
-        undecided_by=(*unmodelled, *sorted(unchecked.difference(unmodelled))),
+        unchecked_rules=(*unmodelled, *sorted(unchecked.difference(unmodelled))),
         stays_nominated=bool(failures),
         failures=failures,
     )
@@ -363,7 +365,7 @@ def with_unhelpful_nodes(result: Preemption, cluster: ClusterView) -> Preemption
     This is a separate step because only explanations need these nodes, and simulations do not.
     """
     untried_nodes = filterfalse(set(result.tried_nodes).__contains__, cluster.nodes)
-    return replace(result, not_helpful=tuple(untried_nodes)) if result.eligible else result
+    return replace(result, unresolvable_nodes=tuple(untried_nodes)) if result.eligible else result
 
 
 def candidates_sought(profile: Profile, potential: int) -> int:
@@ -388,7 +390,7 @@ def _devices_text(filters: Filters, claims_to_free: Sequence[str], release: Rele
         allocated_keys = {claim.key for claim in devices.allocated_claims}
         action = "deallocation" if claims_to_free[0] in allocated_keys else "deletion"
         return f"{action} of ResourceClaim completed"
-    if release.since(37):
+    if release.is_at_least(37):
         return ""
     return "no new claims to deallocate" if devices is None else "still not schedulable"
 
@@ -397,16 +399,16 @@ def _preemption_text(preemption: Preemption, node_count: int, release: Release) 
     """Return the message of the DefaultPreemption plugin; empty if it has none."""
     if not preemption.eligible:
         return f"preemption: {preemption.ineligible_reason}"
-    if preemption.best:
-        if not release.since(37):
+    if preemption.best_nodes:
+        if not release.is_at_least(37):
             return ""
-        chosen = preemption.candidates[preemption.best[0]]
+        chosen = preemption.candidates[preemption.best_nodes[0]]
         return (
             f"preemption: found a potential placement for pod on node {chosen.node}, "
             f"preempting {len(chosen.victims)} victims"
         )
-    per_node: list[Sequence[str]] = [[NO_VICTIMS]] * len(preemption.no_victims)
-    for trace in preemption.still_rejected.values():
+    per_node: list[Sequence[str]] = [[NO_VICTIMS]] * len(preemption.nodes_without_victims)
+    for trace in preemption.still_rejecting_nodes.values():
         verdict = trace.reported_verdict
         per_node.append(scheduler_messages(verdict, release) if verdict is not None else [])
     return f"preemption: {fit_error(node_count, per_node=per_node, absent=[NOT_HELPFUL])}"
@@ -435,7 +437,7 @@ def post_filter_message(filters: Filters, preemption: Preemption, node_count: in
             if preemption.error:
                 return f"preemption: {preemption.error}"
             text = _preemption_text(preemption, node_count, release)
-            if preemption.eligible and preemption.best:
+            if preemption.eligible and preemption.best_nodes:
                 return text
             reasons.append(text)
     return ", ".join(reasons)

@@ -126,10 +126,10 @@ class Profile(Record):
     release: Release
     pre_enqueue: tuple[PreEnqueuePlugin, ...]
     pre_filter: tuple[FilterPlugin, ...]
-    filter: tuple[FilterPlugin, ...]
+    filter_plugins: tuple[FilterPlugin, ...]
     post_filter: tuple[str, ...]
     pre_score: tuple[ScorePlugin, ...]
-    score: tuple[tuple[ScorePlugin, int], ...]
+    weighted_score_plugins: tuple[tuple[ScorePlugin, int], ...]
     """The score plugins, each with its weight."""
     unmodelled: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """A map from each unmodelled plugin or extender to the extension points it affects."""
@@ -145,14 +145,14 @@ class Profile(Record):
             if not plugin_points.isdisjoint(points)
         )
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         """Return whether the profile's plugins read the whole pod, or just namespace and `spec`.
 
         In the second case, pods with equal specs can share cached results.
         """
-        plugins = (*self.filter, *(plugin for plugin, _ in self.score))
+        plugins = (*self.filter_plugins, *(plugin for plugin, _ in self.weighted_score_plugins))
         # The greater a `Reads` value, the more of the pod is read.
-        return max((plugin.reads(pod) for plugin in plugins), default=Reads.SPEC)
+        return max((plugin.pod_parts_read(pod) for plugin in plugins), default=Reads.SPEC)
 
     @property
     def not_modelled(self) -> tuple[str, ...]:
@@ -192,7 +192,7 @@ class Profile(Record):
         return self.unmodelled_at("postFilter")
 
     @property
-    def scores_known(self) -> bool:
+    def is_scoring_modelled(self) -> bool:
         """Whether all scoring is modelled. If it is not, any feasible node may win."""
         return not self.unmodelled_at(*_SCORE_POINTS)
 
@@ -302,7 +302,7 @@ def assumed_profile(other: KubeBasedName, release: Release) -> Profile:
     """
     ignored = {NODE_RESOURCES_FIT: {"ignoredResources": list(other.known.ignored_resources)}}
     unknown = {UNKNOWN_SCORING: frozenset({"score"})}
-    if not other.runs:
+    if not other.is_known_to_run:
         # Listing it at "reserve" means that the pod may be refused even where it fits.
         unknown["a scheduler that has tried none of its pods"] = frozenset({"reserve"})
     elif other.known.may_reject:
@@ -356,10 +356,12 @@ def build_profile(
         release=release,
         pre_enqueue=plugins_at("preEnqueue"),
         pre_filter=plugins_at("preFilter"),
-        filter=plugins_at("filter"),
+        filter_plugins=plugins_at("filter"),
         post_filter=order["postFilter"],
         pre_score=plugins_at("preScore"),
-        score=tuple((plugin, weights[plugin.name]) for plugin in plugins_at("score")),
+        weighted_score_plugins=tuple(
+            (plugin, weights[plugin.name]) for plugin in plugins_at("score")
+        ),
         unmodelled=_unmodelled_plugins(points, multi_point) | extender_points,
         percentage_of_nodes_to_score=spec.percentage_of_nodes_to_score,
         preemption_args=preemption_args,

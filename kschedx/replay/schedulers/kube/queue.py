@@ -151,7 +151,7 @@ class SchedulingQueue(PriorityQueue):
         unconditional = registered & ALWAYS_REQUEUE
         requeued = []
         for entry in entries:
-            plugins = entry.rejected_by
+            plugins = entry.rejecting_plugins
             if registered.isdisjoint(plugins):
                 continue
             if not unconditional.isdisjoint(plugins) or requeuing_plugin(
@@ -167,7 +167,7 @@ class SchedulingQueue(PriorityQueue):
         # The new pods of a workload share one spec object, so the hints run only once for them.
         cache: dict[object, bool] = {}
         for entry in entries:
-            plugins = entry.rejected_by
+            plugins = entry.rejecting_plugins
             key = plugins, id(entry.pod.pod.spec)
             if key not in cache:
                 cache[key] = is_requeued_by_node_event(plugins, event, entry.pod, self.release)

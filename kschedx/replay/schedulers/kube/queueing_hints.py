@@ -133,7 +133,7 @@ def _affects_affinity(event: PodEvent, waiting: PodView, release: Release) -> bo
     event_pod = event.pod
 
     def matches(term: AffinityTerm, pod: PodView) -> bool:
-        if release.since(38):
+        if release.is_at_least(38):
             # 1.38 looks up the namespace's labels. They are not known here, so any selector may
             # match.
             selects_namespace = term.namespace_selector is not NOTHING

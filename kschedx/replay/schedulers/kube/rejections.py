@@ -114,8 +114,8 @@ class FilterResultCache:
             remaining = cluster.cached_for_pods(_cluster_with_only, frozenset(remaining_names))
         # The first time, all nodes are new, and it pays to check those that are alike together.
         for group in filters.traces(remaining, every=True).alike:
-            names = group.causes  # keyed by node name
-            self._record(names, _summarize_trace(group.template))
+            names = group.causes_by_node  # keyed by node name
+            self._record(names, _summarize_trace(group.template_trace))
 
     def update(self, pod: PodView, cluster: ClusterView, differing: Collection[str]) -> None:
         """Run the filters again on the nodes that have changed.
@@ -123,11 +123,11 @@ class FilterResultCache:
         `differing` names the nodes that differ between `self.nodes` and `cluster`, including added
         and removed ones. Raises CycleError if the scheduling cycle fails.
         """
-        old_nominated = self.filters.nominated
-        if old_nominated or cluster.nominated:
+        old_nominated = self.filters.nominated_pods_by_node
+        if old_nominated or cluster.nominated_pods:
             # Filters count the pods nominated to a node, so a new nomination changes the node too.
             self.filters = self.filters.reuse_for(pod, cluster)
-            new_nominated = self.filters.nominated
+            new_nominated = self.filters.nominated_pods_by_node
             with_other_nominations = [
                 name
                 for name in {**old_nominated, **new_nominated}
@@ -171,7 +171,7 @@ class FilterResultCache:
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> list[tuple[NodeView, _Rejection]]:
         """Return each node with its filter result. Only nodes without a cached one are filtered."""
-        nominated = self.filters.nominated
+        nominated = self.filters.nominated_pods_by_node
         cache = self._by_view
         if len(cache) > MAX_CACHED_VIEWS + len(self.nodes):
             cache.clear()
@@ -216,7 +216,9 @@ class FilterResultCache:
         complete._node_counts = self._node_counts.copy()
         complete.outcomes = {}
         # A nominated pod or a filter that was not evaluated sets a node apart from all others.
-        special = self.fitting_nodes.intersection([*filters.nominated, *self.not_checked])
+        special = self.fitting_nodes.intersection(
+            [*filters.nominated_pods_by_node, *self.not_checked]
+        )
         groups = [[cluster.nodes[name]] for name in special]
         ordinary = [cluster.nodes[name] for name in self.fitting_nodes - special]
         groups += filters.group_for_later_filters(cluster.with_only_nodes(ordinary))
@@ -275,9 +277,9 @@ class FilterResultCache:
                     plugins.add(plugin)
                     count_by_subject[subject] = count_by_subject.get(subject, 0) + node_count
             self._cached_decision = Decision(
-                winners=(),
-                rejected_by=frozenset(plugins),
-                causes=sort_by_count(count_by_subject),
+                best_nodes=(),
+                rejecting_plugins=frozenset(plugins),
+                node_count_by_cause=sort_by_count(count_by_subject),
                 node_count=len(self.nodes),
             )
         return self._cached_decision
@@ -292,7 +294,7 @@ def _summarize_trace(trace: NodeTrace) -> _Rejection:
     first = trace.reported_verdict
     if first is None:
         return _FITS
-    return first.plugin, frozenset([cause.subject() for cause in first.causes]), first.outcome
+    return first.plugin, frozenset([cause.short_label() for cause in first.causes]), first.outcome
 
 
 class _DryRuns:
@@ -329,8 +331,8 @@ class _DryRuns:
 
     def result_for(self, filters: Filters, node: NodeView, budgets: DryRunBudgets) -> _DryRun:
         """Return the result of `dry_run` for the node, from the cache if it is still valid."""
-        if not self.is_cached(node, filters.nominated):
-            nominated_pods = filters.nominated.get(node.name, ())
+        if not self.is_cached(node, filters.nominated_pods_by_node):
+            nominated_pods = filters.nominated_pods_by_node.get(node.name, ())
             result = dry_run(filters, node, budgets)
             self._by_node[node.name] = node, nominated_pods, result
             self._victim_namespaces.pop(node.name, None)

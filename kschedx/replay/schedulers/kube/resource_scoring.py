@@ -126,7 +126,7 @@ def requests_for_scoring(
     """
     # From 1.33 through 1.37, only the requests in the spec count: not the resources that the
     # status reports after an in-place resize, and not `spec.resources`.
-    reads_whole_pod = release.minor <= 32 or release.since(38)
+    reads_whole_pod = release.minor <= 32 or release.is_at_least(38)
     thousandths = pod_requests(
         pod.pod,
         pod.accounting,

@@ -54,7 +54,7 @@ def score_nodes(
     prescored = {plugin.name for plugin in profile.pre_score}
     raw: dict[str, Mapping[str, int]] = {}
     weighted: dict[str, Mapping[str, int]] = {}
-    for plugin, weight in profile.score:
+    for plugin, weight in profile.weighted_score_plugins:
         if plugin.needs_prescore and plugin.name not in prescored:
             raise CycleError(
                 f'running Score plugins: plugin "{plugin.name}" failed with: '

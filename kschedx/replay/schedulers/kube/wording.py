@@ -40,21 +40,21 @@ def _not_satisfying_text(cause: placement.ExcludedByPreFilter) -> str:
 
 
 def _taint_text(cause: placement.UntoleratedTaint, release: Release) -> str:
-    if release.since(34, 2):
+    if release.is_at_least(34, 2):
         return "node(s) had untolerated taint(s)"
     key, value = cause.reported
     return f"node(s) had untolerated taint {{{key}: {value}}}"
 
 
 def _features_text(cause: placement.FeatureNotDeclared, release: Release) -> str:
-    if release.since(36):
+    if release.is_at_least(36):
         return "node(s) didn't match Pod's required features"
     missing = ", ".join(cause.features)
     return f"node declared features check failed - unsatisfied requirements: {missing}"
 
 
 def _claim_in_use_text(release: Release) -> str:
-    if release.since(34):
+    if release.is_at_least(34):
         return (
             "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access "
             "mode already in-use by another pod"
@@ -66,7 +66,7 @@ def _claim_in_use_text(release: Release) -> str:
 
 
 def _volume_affinity_text(release: Release) -> str:
-    if release.since(33):
+    if release.is_at_least(33):
         return "node(s) didn't match PersistentVolume's node affinity"
     return "node(s) had volume node affinity conflict"
 

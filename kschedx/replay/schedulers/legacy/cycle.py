@@ -52,7 +52,7 @@ class LegacyScheduler(PodByPodScheduler):
     def __init__(self, policy: ResolvedPolicy | None = None) -> None:
         self.policy = policy or ResolvedPolicy()
 
-    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
+    def pre_enqueue_rejection(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
         """Return why the pod is never tried (another schedulerName), or None if it is tried."""
         if self.serves(pod):
             return None
@@ -69,22 +69,22 @@ class LegacyScheduler(PodByPodScheduler):
     def unknown_fields(self, pod: PodView) -> tuple[str, ...]:
         return tuple(unknown_fields(pod.pod))
 
-    def decisions(self) -> LegacyDecisions:
+    def new_decision_cache(self) -> LegacyDecisions:
         """Return a new cache for the decisions of this scheduler in a simulation."""
-        return LegacyDecisions(self, self.rules)
+        return LegacyDecisions(self, self.prepare_rules)
 
     def queue(self, rank: Rank) -> LegacyQueue:
         return LegacyQueue(rank)
 
-    def rules(self, pod: PodView, cluster: ClusterView) -> PredicateRules:
+    def prepare_rules(self, pod: PodView, cluster: ClusterView) -> PredicateRules:
         return PredicateRules(self.policy, pod, cluster, self.scheduler_names)
 
     def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
         """Return the predicates as they would apply if the errors of the pod's claims were gone."""
         return rules_without_claim_errors(self.policy, pod, cluster, self.scheduler_names)
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        return any(rule.reads_beyond_node(pod, cluster) for rule in self.policy.predicates)
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
+        return any(rule.depends_on_other_nodes(pod, cluster) for rule in self.policy.predicates)
 
     def _try(
         self, pod: PodView, cluster: ClusterView, *, every_rule: bool, dry_runs: bool
@@ -103,16 +103,22 @@ class LegacyScheduler(PodByPodScheduler):
             unknown_fields=self.unknown_fields(pod),
             can_write_reason=is_legacy_reason,
             round_robin=True,
-            may_reject=tuple(
-                extender.name for extender in self.policy.extenders if extender.filters
+            unmodelled_filters=tuple(
+                extender.name for extender in self.policy.extenders if extender.filters_nodes
             ),
         )
-        never_tried = self.hold_verdict(pod, cluster)
+        never_tried = self.pre_enqueue_rejection(pod, cluster)
         if never_tried is not None:
-            return replace(attempt, held=never_tried, message=", ".join(texts_of(never_tried)))
-        predicates = self.rules(pod, cluster)
-        if predicates.rejection is not None:  # a claim is missing or is being deleted
-            return _fail(attempt, predicates.rejection, cycle_error_in(predicates.rejection))
+            return replace(
+                attempt, pre_enqueue_rejection=never_tried, message=", ".join(texts_of(never_tried))
+            )
+        predicates = self.prepare_rules(pod, cluster)
+        if predicates.prefilter_rejection is not None:  # a claim is missing or is being deleted
+            return _fail(
+                attempt,
+                predicates.prefilter_rejection,
+                cycle_error_in(predicates.prefilter_rejection),
+            )
         if not cluster.nodes:
             return replace(attempt, message=NO_NODES_MESSAGE)
 
@@ -125,7 +131,7 @@ class LegacyScheduler(PodByPodScheduler):
         ]
         if errors:
             return _fail(attempt, errors[0], join_errors(map(cycle_error_in, errors)))
-        if attempt.feasible:
+        if attempt.feasible_nodes:
             return self._score(attempt, cluster)
         if attempt.outcome is FilterResult.NOT_CHECKED:
             # A node may fit, but kschedx cannot tell. So there is no message and no preemption.
@@ -148,28 +154,28 @@ class LegacyScheduler(PodByPodScheduler):
     def _score(self, attempt: Attempt, cluster: ClusterView) -> Attempt:
         """Return the attempt with the scores of the nodes that fit, and with the best nodes."""
         priorities = self.policy.priorities
-        feasible = attempt.feasible
+        feasible = attempt.feasible_nodes
         weights = tuple((entry.name, entry.weight) for entry in priorities)
-        attempt = replace(attempt, weights=weights)
+        attempt = replace(attempt, score_weights=weights)
         if len(feasible) == 1:  # upstream takes the only node without scoring it
-            return replace(attempt, winners=feasible)
+            return replace(attempt, best_nodes=feasible)
         nodes = [cluster.nodes[name] for name in feasible]
         try:
             scores = score_nodes(priorities, attempt.pod, cluster, nodes)
         except CycleError as error:
             message = aggregate_error(str(error), len(nodes))
-            return replace(attempt, traces={}, weights=(), error=str(error), message=message)
+            return replace(attempt, traces={}, score_weights=(), error=str(error), message=message)
         # The scores of an extender are unknown, and could put any node first.
-        any_may_win = any(extender.scores for extender in self.policy.extenders)
+        any_may_win = any(extender.scores_nodes for extender in self.policy.extenders)
         winners = tuple(sorted(scores)) if any_may_win else top_scorers(scores)
-        return replace(attempt, scores=scores, winners=winners)
+        return replace(attempt, scores=scores, best_nodes=winners)
 
 
 def _fail(attempt: Attempt, rejection: PluginResult, error: str) -> Attempt:
     """End the attempt with an error. After an error, 1.11 does not try preemption."""
     return replace(
         attempt,
-        prefilter=rejection,
+        prefilter_rejection=rejection,
         traces={},
         message=error,
         preemption=Preemption(eligible=True, stays_nominated=True),

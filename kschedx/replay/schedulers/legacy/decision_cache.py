@@ -73,7 +73,7 @@ class LegacyDecisions(Decisions):
         # An entry holds one certain rejection for each node. It cannot represent a pod that fails
         # before any node is tried, checks that kschedx cannot make, or several rejections per node.
         if (
-            predicates.rejection
+            predicates.prefilter_rejection
             or predicates.not_checked
             or predicates.policy.always_check_all_predicates
         ):
@@ -120,8 +120,8 @@ class _NodeResults:
     def update(self, predicates: PredicateRules, cluster: ClusterView) -> None:
         """Run the predicates again on the nodes that have changed since the last update."""
         # Pods that are nominated to a node take up room there, so a new nomination is a change too.
-        before = self._predicates.nominated
-        now = predicates.nominated
+        before = self._predicates.nominated_pods_by_node
+        now = predicates.nominated_pods_by_node
         renominated = (name for name in {**before, **now} if before.get(name) != now.get(name))
         for name in {*changed_keys(self._nodes, cluster.nodes), *renominated}:
             self._rejections.pop(name, None)
@@ -144,7 +144,7 @@ class _NodeResults:
         ):
             self.not_rejecting.add(trace.node)
             return
-        reasons = frozenset(cause.subject() for cause in verdict.causes)
+        reasons = frozenset(cause.short_label() for cause in verdict.causes)
         self._rejections[trace.node] = (verdict.plugin, reasons)
         if is_worth_preempting_on(self._predicates, trace):
             self._nodes_to_try.add(trace.node)
@@ -161,9 +161,9 @@ class _NodeResults:
         for (_, reasons), node_count in nodes_per_rejection.items():
             nodes_per_reason.update(dict.fromkeys(reasons, node_count))
         return Decision(
-            winners=(),
-            rejected_by=frozenset(plugin for plugin, _ in nodes_per_rejection),
-            causes=sort_by_count(nodes_per_reason),
+            best_nodes=(),
+            rejecting_plugins=frozenset(plugin for plugin, _ in nodes_per_rejection),
+            node_count_by_cause=sort_by_count(nodes_per_reason),
             node_count=len(cluster.nodes),
             preemption=preemption,
             unknown_reason=preemption.unknown_reason,

@@ -335,8 +335,8 @@ def _resolve_extenders(entries: Sequence[ExtenderConfig]) -> Iterator[Extender]:
             raise ConfigurationError(f"extender {entry.url_prefix}: the weight must be above 0")
         yield Extender(
             entry.url_prefix,
-            filters=bool(entry.filter_verb),
-            scores=bool(entry.prioritize_verb),
+            filters_nodes=bool(entry.filter_verb),
+            scores_nodes=bool(entry.prioritize_verb),
             preempts=bool(entry.preempt_verb),
             ignored_resources=tuple(
                 r.name for r in entry.managed_resources if r.ignored_by_scheduler

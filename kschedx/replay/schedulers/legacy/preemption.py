@@ -118,7 +118,7 @@ def preempt(
             ineligible_reason=VICTIMS_STILL_TERMINATING,
             ineligible_cause=VICTIMS_STILL_TERMINATING,
             tried_nodes=nodes_to_try,
-            not_helpful=not_helpful,
+            unresolvable_nodes=not_helpful,
         )
     budgets = ExhaustedBudgets(cluster.snapshot.all(PodDisruptionBudget))
     candidates: dict[str, PreemptionCandidate] = {}
@@ -133,17 +133,17 @@ def preempt(
         else:
             still_rejected[name] = result
     best_nodes, decided_by = best_candidates(candidates, CRITERIA)
-    not_checked = {rule for candidate in candidates.values() for rule in candidate.not_checked}
+    not_checked = {rule for candidate in candidates.values() for rule in candidate.unchecked_rules}
     return Preemption(
         eligible=True,
         tried_nodes=nodes_to_try,
         candidates=candidates,
-        still_rejected=still_rejected,
-        no_victims=tuple(no_victims),
-        not_helpful=not_helpful,
-        best=best_nodes,
-        decided_by=decided_by,
-        undecided_by=tuple(sorted(not_checked)),
+        still_rejecting_nodes=still_rejected,
+        nodes_without_victims=tuple(no_victims),
+        unresolvable_nodes=not_helpful,
+        best_nodes=best_nodes,
+        deciding_criterion=decided_by,
+        unchecked_rules=tuple(sorted(not_checked)),
         # Upstream clears the pod's nominatedNodeName only if there was no node to try.
         stays_nominated=bool(nodes_to_try),
     )
@@ -172,7 +172,7 @@ def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudget
         return None
     # `states` is what the predicates have precomputed about the cluster's pods. It has to follow
     # every change to `trial_node`.
-    trial_node = node.without(evictable)
+    trial_node = node.without_pods(evictable)
     states = predicates.states_after(predicates.states, node, removed=evictable)
     if predicates.outcome(states, trial_node) > FilterResult.NOT_CHECKED:
         return predicates.trace_with_states(states, trial_node, every=True)
@@ -198,4 +198,4 @@ def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudget
     candidate = PreemptionCandidate(
         node.name, tuple(victims), len(violated), tuple(spared), violated
     )
-    return with_rank(replace(candidate, not_checked=not_checked), CRITERIA)
+    return with_rank(replace(candidate, unchecked_rules=not_checked), CRITERIA)

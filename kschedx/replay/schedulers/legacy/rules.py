@@ -32,8 +32,8 @@ class PredicateRules(PluginRules):
     """The predicates of a policy, prepared for one pod and one cluster state."""
 
     # 1.11 has no PreFilter step that could limit the search to certain nodes.
-    narrowed_to = None
-    narrowed_by = ()
+    prefilter_node_names = None
+    narrowing_plugins = ()
 
     def __init__(
         self, policy: ResolvedPolicy, pod: PodView, cluster: ClusterView, served: Collection[str]
@@ -44,19 +44,19 @@ class PredicateRules(PluginRules):
         """
         self.pod = pod
         self.policy = policy
-        self.rejection = None
+        self.prefilter_rejection = None
         # kschedx calls no extender, so it cannot tell which nodes an extender would reject.
         self.not_checked = tuple(
             PluginResult(extender.name, (NotModelled(extender.name),))
             for extender in policy.extenders
-            if extender.filters
+            if extender.filters_nodes
         )
         claim_problem = find_unusable_claim(pod, cluster.snapshot)
         if claim_problem is not None:
             # This check comes before the predicates, so its verdict has no predicate's name.
             verdict = PluginResult("", (claim_problem,))
             if verdict.outcome > FilterResult.NOT_CHECKED:
-                self.rejection = verdict
+                self.prefilter_rejection = verdict
             else:  # the snapshot does not include the claims
                 self.not_checked += (verdict,)
 
@@ -66,14 +66,14 @@ class PredicateRules(PluginRules):
             ((predicate, result.state) for predicate, result in prepared if not result.skip),
             adjusting=[predicate.name for predicate in predicates],
         )
-        self.configured = tuple(predicate.name for predicate in predicates)
+        self.configured_plugins = tuple(predicate.name for predicate in predicates)
         self._served = tuple(served)
-        self.nominated = self._nominated_pods(cluster)
+        self.nominated_pods_by_node = self._nominated_pods(cluster)
 
     def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
         """Return the nominated pods whose room this pod must leave free, by node name."""
         # 1.11 does not know scheduling gates, so gated pods count too.
-        return cluster.nominated.competitors_of(self.pod, self._served, gated=True)
+        return cluster.nominated_pods.competitors_of(self.pod, self._served, gated=True)
 
     @property
     def failure(self) -> PluginResult | None:
@@ -81,8 +81,8 @@ class PredicateRules(PluginRules):
         for predicate, state in zip(self.plugins, self.states, strict=True):
             if isinstance(state, ClaimRequirements):  # the predicate is CheckVolumeBinding
                 verdict = PluginResult(predicate.name, tuple(state.problems_on_all_nodes))
-                return self.rejection or (verdict if cycle_error_in(verdict) else None)
-        return self.rejection
+                return self.prefilter_rejection or (verdict if cycle_error_in(verdict) else None)
+        return self.prefilter_rejection
 
     def reported_verdicts(self, trace: NodeTrace) -> Iterable[PluginResult]:
         """Return the verdicts against a node that the real scheduler would report.
@@ -121,4 +121,4 @@ def rules_without_claim_errors(
             # Removing claims from the pod does not end this error, so skip the whole predicate.
             remaining = tuple(rule for rule in policy.predicates if rule.name != failure.plugin)
             policy = replace(policy, predicates=remaining)
-            resolved.append(IgnoredRejection(failure, rules=(failure.plugin,)))
+            resolved.append(IgnoredRejection(failure, skipped_plugins=(failure.plugin,)))

@@ -68,8 +68,8 @@ class Extender(Record):
     """
 
     url: str
-    filters: bool = False
-    scores: bool = False
+    filters_nodes: bool = False
+    scores_nodes: bool = False
     preempts: bool = False
     ignored_resources: tuple[str, ...] = ()
     """The extended resources that the extender manages and the scheduler does not check itself."""
@@ -81,5 +81,9 @@ class Extender(Record):
     @property
     def extension_points(self) -> frozenset[str]:
         """The scheduling steps that the extender takes part in: "filter", "score" or "preempt"."""
-        affected = {"filter": self.filters, "score": self.scores, "preempt": self.preempts}
+        affected = {
+            "filter": self.filters_nodes,
+            "score": self.scores_nodes,
+            "preempt": self.preempts,
+        }
         return frozenset(point for point, is_affected in affected.items() if is_affected)

@@ -7,7 +7,7 @@ tell, and any greater outcome is a rejection. Preemption uses the same methods f
 in which pods are taken off a node to see whether the pod then fits.
 
 Two attributes come from the base class `Rules`. `not_checked` holds the NOT_CHECKED verdicts that
-apply to every node. `narrowed_to` is None unless a PreFilter has limited the pod to certain nodes.
+apply to every node. `prefilter_node_names` is None unless a PreFilter has limited the pod to certain nodes.
 
 Upstream: pkg/scheduler/framework/runtime/framework.go (v1.35.4), RunFilterPluginsWithNominatedPods;
 pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode.
@@ -41,7 +41,7 @@ States = tuple[Any, ...]
 class PluginRules(Rules):
     """The base class for checking one pod against nodes with a list of filter plugins."""
 
-    nominated: Mapping[str, Sequence[PodView]]
+    nominated_pods_by_node: Mapping[str, Sequence[PodView]]
     """Nominated pods by node name. The filters treat them as if they already ran there."""
 
     def _use(
@@ -56,7 +56,7 @@ class PluginRules(Rules):
         names = set(adjusting)
         self.plugins = tuple(plugin for plugin, _ in prepared)
         self.states: States = tuple(state for _, state in prepared)
-        self.applicable = tuple(plugin.name for plugin in self.plugins)
+        self.applicable_plugins = tuple(plugin.name for plugin in self.plugins)
         # The default `update_state` does nothing, so only plugins that override it are called.
         self._indexes_to_update = tuple(
             index
@@ -113,7 +113,7 @@ class PluginRules(Rules):
 
         Return None if no such pod is nominated to the node.
         """
-        nominated = self.nominated.get(node.name)
+        nominated = self.nominated_pods_by_node.get(node.name)
         if not nominated:
             return None
         for other in nominated:
@@ -125,7 +125,7 @@ class PluginRules(Rules):
         """Return a copy for an equivalent pod, such as another replica, without preparing again."""
         rules = copy.copy(self)
         rules.pod = pod
-        rules.nominated = rules._nominated_pods(cluster)
+        rules.nominated_pods_by_node = rules._nominated_pods(cluster)
         return rules
 
     def _nominated_pods(self, cluster: ClusterView) -> Mapping[str, Sequence[PodView]]:
@@ -146,7 +146,7 @@ class PluginRules(Rules):
         """
         states = self.states
         if removed:
-            node = node.without(removed)
+            node = node.without_pods(removed)
             states = self.states_after(states, node, removed=removed)
         for other in added:
             node = node.with_pod(other)
@@ -154,7 +154,7 @@ class PluginRules(Rules):
         return self.trace_with_states(states, node, every=every)
 
     def traces(self, cluster: ClusterView, *, every: bool) -> Traces:
-        if every and self.narrowed_to is None:
+        if every and self.prefilter_node_names is None:
             # Going plugin by plugin is faster. But a plugin's error counts only on a node that no
             # earlier plugin rejects, so after an error the nodes are filtered one by one.
             with suppress(CycleError):
@@ -169,12 +169,14 @@ class PluginRules(Rules):
         charge_work(Units.NODE_FILTERED * len(cluster.nodes))
         builder = TracesBuilder(cluster.nodes, self.not_checked)
         for plugin, state in zip(self.plugins, self.states, strict=True):
-            for nodes in plugin.alike_nodes(state, cluster):
+            for nodes in plugin.group_equivalent_nodes(state, cluster):
                 if causes := tuple(plugin.filter(state, nodes[0])):
                     detailed = tuple(plugin.add_details(state, nodes[0], causes))
                     builder.add(plugin.name, detailed, nodes)
         # The loop has ignored nominated pods, so their nodes are filtered again one by one.
-        nominated_nodes = (cluster.nodes[name] for name in self.nominated if name in cluster.nodes)
+        nominated_nodes = (
+            cluster.nodes[name] for name in self.nominated_pods_by_node if name in cluster.nodes
+        )
         return builder.build({node.name: self.trace(node) for node in nominated_nodes})
 
     def trace_with_states(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
@@ -185,7 +187,9 @@ class PluginRules(Rules):
         """
         # As upstream, filter twice. The pod must fit with the node's nominated pods. It must also
         # fit without them, because its affinity cannot rely on pods that may never run there.
-        with_nominated = self._with_nominated_pods(node, states) if self.nominated else None
+        with_nominated = (
+            self._with_nominated_pods(node, states) if self.nominated_pods_by_node else None
+        )
         if with_nominated is not None:
             fuller_node, fuller_states = with_nominated
             verdicts = self._verdicts(fuller_states, fuller_node, every=every)

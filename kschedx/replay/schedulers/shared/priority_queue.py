@@ -187,10 +187,14 @@ class PriorityQueue(SimulatedQueue):
         self, entry: QueuedPod, pod: PodView, rejected_by: frozenset[str], now: Seconds
     ) -> None:
         self._unschedulable[entry.pod.key] = replace(
-            entry, pod=pod, timestamp=now, sequence=self._next_sequence(), rejected_by=rejected_by
+            entry,
+            pod=pod,
+            timestamp=now,
+            sequence=self._next_sequence(),
+            rejecting_plugins=rejected_by,
         )
 
-    def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
+    def requeue_for_event(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
         """Requeue the pods that the event may make schedulable; return them in queue order."""
         return self._wake(self._requeued_by(event, self._unschedulable.values()), now)
 

@@ -38,7 +38,7 @@ class Agenda:
             if not session.skips_job(job):
                 agenda.add_queue(job.queue)
                 if session.job_starving(job):
-                    agenda.add_tasks(job, job.ungated_pending())
+                    agenda.add_tasks(job, job.ungated_pending_tasks())
         return agenda
 
     def add_queue(self, name: str) -> None:

@@ -151,7 +151,7 @@ class VolcanoConfiguration(Record):
     )
     arguments: Mapping[str, Arguments] = field(default_factory=dict)
     """The arguments of each action, by action name."""
-    assumed: str = ""
+    default_config_reason: str = ""
     """The reason why the default configuration was assumed; empty if the real one is known."""
     ignored_keys: tuple[str, ...] = ()
     """Keys that the real scheduler ignores, such as "tiers[0].plugins[1].enableJobOder"."""
@@ -241,14 +241,16 @@ def is_configuration(value: object) -> bool:
 def configuration_from_config_map(config_map: ConfigMap | None) -> VolcanoConfiguration:
     """Return the configuration in Volcano's ConfigMap.
 
-    If that is missing or invalid, return the default, with the reason in `assumed`.
+    If that is missing or invalid, return the default, with the reason in `default_config_reason`.
     """
     if config_map is None:
-        return VolcanoConfiguration(assumed=f"ConfigMap {VOLCANO_CONFIG_MAP} was not read")
+        return VolcanoConfiguration(
+            default_config_reason=f"ConfigMap {VOLCANO_CONFIG_MAP} was not read"
+        )
     try:
         return parse_text(configured_text(config_map.data), VOLCANO_CONFIG_MAP)
     except KschedxError as error:
-        return VolcanoConfiguration(assumed=error.message)
+        return VolcanoConfiguration(default_config_reason=error.message)
 
 
 def _parse_document(value: object) -> VolcanoConfiguration:

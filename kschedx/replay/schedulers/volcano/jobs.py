@@ -238,12 +238,12 @@ class JobInfo:
     def count(self, statuses: Iterable[TaskStatus]) -> int:
         return sum(len(self.by_status[status]) for status in statuses)
 
-    def pending(self) -> list[Task]:
+    def pending_tasks(self) -> list[Task]:
         return list(self.by_status[TaskStatus.PENDING].values())
 
-    def ungated_pending(self) -> list[Task]:
+    def ungated_pending_tasks(self) -> list[Task]:
         """Return the pending tasks that have no scheduling gate."""
-        return [task for task in self.pending() if not task.gated]
+        return [task for task in self.pending_tasks() if not task.gated]
 
     @property
     def ready_count(self) -> int:
@@ -299,7 +299,7 @@ class JobInfo:
             task.role for status in statuses for task in self.by_status[status].values()
         )
         if best_effort_too:
-            counts.update(task.role for task in self.pending() if task.best_effort)
+            counts.update(task.role for task in self.pending_tasks() if task.best_effort)
         for role, minimum in self.role_minimums.items():
             if counts[role] < minimum:
                 return role

@@ -77,13 +77,13 @@ def _queue_state(
             if job.queue == queue.name:
                 allocated.add(job.allocated)
                 requested.add(job.allocated)
-                for task in job.pending():
+                for task in job.pending_tasks():
                     requested.add(task.request)
         return replace(state, allocated=allocated.amounts(), request=requested.amounts())
     limit = account.hard_limit if may_borrow else account.deserved
     return replace(
         state,
-        at_most=account.hard_limit.amounts(),
+        hard_limit=account.hard_limit.amounts(),
         deserved=account.deserved.amounts(),
         limit=limit.amounts(),
         allocated=account.allocated.amounts(),
@@ -99,12 +99,12 @@ def batch_of(session: Session, closing: WrittenStatuses, queues: dict[str, Queue
     `queues` holds the state of each queue before the session, as returned by `queue_states`.
     """
     groups = {job.key: _group_result(job, session, closing) for job in session.jobs.values()}
-    queues_read = session.cluster.snapshot.read(Queue)
+    queues_read = session.cluster.snapshot.was_read(Queue)
     # Volcano silently ignores a PodGroup whose queue does not exist. The Batch says so instead.
     for key, group in session.groups_without_queue.items():
         missing: Cause = QueueMissing(group.spec.queue)
         if not queues_read:
-            missing = SnapshotLacks.named("Queue", group.spec.queue)
+            missing = SnapshotLacks.for_object("Queue", group.spec.queue)
         phase = group.status.phase or _PENDING
         groups[key] = Group(
             key,
@@ -114,7 +114,7 @@ def batch_of(session: Session, closing: WrittenStatuses, queues: dict[str, Queue
             min_resources=None,
             phase_before=phase,
             phase=phase,
-            not_admitted=(missing,),
+            not_admitted_causes=(missing,),
         )
     phases: dict[str, Counter[str]] = {name: Counter() for name in queues}
     for pod_group in groups.values():
@@ -122,18 +122,24 @@ def batch_of(session: Session, closing: WrittenStatuses, queues: dict[str, Queue
             phases[pod_group.queue][pod_group.phase] += 1
     unmodelled_features = tuple(_unmodelled_features(session))
     return Batch(
-        queues={name: replace(queue, phases=dict(phases[name])) for name, queue in queues.items()},
+        queues={
+            name: replace(queue, group_count_by_phase=dict(phases[name]))
+            for name, queue in queues.items()
+        },
         groups=groups,
         binds=dict(session.binds),
         evictions=tuple(
             BatchEviction(task.key, reason, for_task.key if for_task is not None else "")
             for task, reason, for_task in session.evictions
         ),
-        by_chance=session.by_chance,
+        depends_on_chance=session.depends_on_chance,
         not_modelled=(*session.configuration.not_modelled, *unmodelled_features),
-        may_refuse=(*session.configuration.unmodelled_blockers, *unmodelled_features),
-        may_evict=session.configuration.gang_eviction_actions,
-        assumed=session.configuration.assumed,
+        unmodelled_blocking_features=(
+            *session.configuration.unmodelled_blockers,
+            *unmodelled_features,
+        ),
+        unmodelled_evicting_features=session.configuration.gang_eviction_actions,
+        default_config_reason=session.configuration.default_config_reason,
     )
 
 
@@ -168,15 +174,15 @@ def _group_result(job: JobInfo, session: Session, closing: WrittenStatuses) -> G
         phase_before=job.group.status.phase or _PENDING,
         phase=phase,
         members=tuple(_member_result(task, job, session) for task in job.tasks.values()),
-        not_admitted=(enqueue_refusal,) if enqueue_refusal is not None else (),
-        waits=tuple(waits),
+        not_admitted_causes=(enqueue_refusal,) if enqueue_refusal is not None else (),
+        waiting_causes=tuple(waits),
         message=closing.messages[job.key],
     )
 
 
 def _was_skipped_with_its_queue(job: JobInfo, session: Session) -> bool:
     """Return whether the job's pending tasks were never tried, because its queue is overused."""
-    if not job.pending() or job.queue not in session.overused_queues:
+    if not job.pending_tasks() or job.queue not in session.overused_queues:
         return False
     was_tried = bool(session.fit_errors.get(job.key)) or any(
         uid in session.queue_refusals or task.last is not None for uid, task in job.tasks.items()
@@ -200,7 +206,7 @@ def _member_result(task: Task, job: JobInfo, session: Session) -> GroupMember:
         task.key,
         status.value,
         node,
-        alternatives=session.ties.get(task.uid, ()),
+        tied_nodes=session.ties.get(task.uid, ()),
         causes=tuple(_why_not_started(task, status, job, session)),
         traces=errors.traces if errors is not None else {},
     )

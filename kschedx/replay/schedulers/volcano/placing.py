@@ -129,7 +129,7 @@ def filter_with_resources(session: Session, task: Task, node: NodeInfo) -> tuple
     """
     lacking = node.lacking_resources(task.request)
     if not lacking:
-        return session.predicate(task, node)
+        return session.predicate_rejections(task, node)
     name = lacking[0]  # Volcano reports only the first resource that is lacking
     total = to_kschedx_units(name, node.allocatable.get(name))
     free = to_kschedx_units(name, node.future_idle.get(name))
@@ -144,7 +144,7 @@ def filter_for_eviction(session: Session, task: Task, node: NodeInfo) -> tuple[P
 
     The result is empty if the task passes all predicates, or if evictions might make it pass.
     """
-    verdicts = session.predicate(task, node)
+    verdicts = session.predicate_rejections(task, node)
     return verdicts if is_unresolvable(verdicts) else ()
 
 

@@ -98,7 +98,9 @@ class VolcanoScheduler(Scheduler):
             self._last_result = _SessionResult(cluster, closing, batch_of(session, closing, queues))
         return self._last_result
 
-    def batch(self, cluster: ClusterView, on_progress: OnProgress = no_progress) -> Batch:
+    def run_batch_session(
+        self, cluster: ClusterView, on_progress: OnProgress = no_progress
+    ) -> Batch:
         """Run a session and return its results.
 
         Raises KschedxError if Volcano itself would fail.
@@ -132,7 +134,7 @@ class VolcanoScheduler(Scheduler):
             # Leave the cluster object as it is if possible, because the cache depends on that.
             existing = cluster.waiting.get(pod.key)
             if existing is None or existing.pod is not pod.pod:
-                cluster = cluster.with_waiting(pod)
+                cluster = cluster.with_pending_pod(pod)
         try:
             result = self._run_session(cluster)
         except CycleError as error:
@@ -154,36 +156,42 @@ class VolcanoScheduler(Scheduler):
             pod,
             self.name,
             self.retry,
-            held=self.hold_verdict(pod, result.cluster),
+            pre_enqueue_rejection=self.pre_enqueue_rejection(pod, result.cluster),
             node_count=len(result.cluster.nodes),
             batch=result.batch,
             not_modelled=result.batch.not_modelled,
-            may_reject=result.batch.may_refuse,
+            unmodelled_filters=result.batch.unmodelled_blocking_features,
         )
-        if attempt.held is not None:  # the pod is not tried at all
+        if attempt.pre_enqueue_rejection is not None:  # the pod is not tried at all
             return attempt
         group = result.batch.groups.get(group_of(pod))
         if member is None or group is None:
             # Volcano has ignored the pod, because its PodGroup or that group's queue is missing.
-            queue_causes = group.not_admitted[:1] if group is not None else ()
+            queue_causes = group.not_admitted_causes[:1] if group is not None else ()
             group_cause = _missing_group_cause(pod, result.cluster.snapshot)
-            return replace(attempt, prefilter=PluginResult("", queue_causes or (group_cause,)))
+            return replace(
+                attempt, prefilter_rejection=PluginResult("", queue_causes or (group_cause,))
+            )
         node = result.batch.binds.get(pod.key)
         if node is not None:
             # If several nodes tie for the best score, the real scheduler may take any of them.
-            return replace(attempt, winners=tuple(sorted(member.alternatives)) or (node,))
+            return replace(attempt, best_nodes=tuple(sorted(member.tied_nodes)) or (node,))
         condition = result.closing.pods.get(pod.key)
-        causes: tuple[Cause, ...] = (*group.not_admitted, *group.waits, *member.causes)
+        causes: tuple[Cause, ...] = (
+            *group.not_admitted_causes,
+            *group.waiting_causes,
+            *member.causes,
+        )
         # If there are no rejections by single nodes, the first cause stands for all nodes.
         rejection = PluginResult("", causes[:1]) if causes and not member.traces else None
         return replace(
             attempt,
-            prefilter=rejection,
+            prefilter_rejection=rejection,
             traces=member.traces,
             message=condition.message if condition is not None else group.message,
         )
 
-    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
+    def pre_enqueue_rejection(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
         """Return why the pod is not tried (another schedulerName or a gate); None if it is."""
         if not self.serves(pod):
             name = pod.pod.spec.scheduler_name
@@ -198,6 +206,6 @@ class VolcanoScheduler(Scheduler):
 def _missing_group_cause(pod: PodView, snapshot: Snapshot) -> Cause:
     """Return the cause for a pod whose PodGroup is not in the snapshot, or that names none."""
     key = group_of(pod)
-    if key and not snapshot.read(PodGroup, pod.namespace):
-        return SnapshotLacks.named("PodGroup", key)
+    if key and not snapshot.was_read(PodGroup, pod.namespace):
+        return SnapshotLacks.for_object("PodGroup", key)
     return GroupMissing(key)

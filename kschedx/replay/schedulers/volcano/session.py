@@ -118,7 +118,7 @@ class Session(SessionState):
             self._callbacks[name] += methods
 
     @property
-    def by_chance(self) -> bool:
+    def depends_on_chance(self) -> bool:
         """Whether random choices could make the real scheduler decide differently."""
         return self.found_victims or bool(self.ties)
 
@@ -255,12 +255,12 @@ class Session(SessionState):
         """Return whether any plugin finds that the queue already has its whole share."""
         return any(callback(queue) for callback in self._callbacks["overused"])
 
-    def allocatable(self, queue: Queue, task: Task) -> Cause | None:
+    def why_not_allocatable(self, queue: Queue, task: Task) -> Cause | None:
         """Return why the queue may not give resources to the task, or None if it may."""
         answers = (callback(queue, task) for callback in self._callbacks["allocatable"])
         return next((cause for cause in answers if cause is not None), None)
 
-    def preemptive(self, queue: Queue, task: Task) -> Cause | None:
+    def why_cannot_reclaim(self, queue: Queue, task: Task) -> Cause | None:
         """Return why the queue may not evict other queues' pods for the task, or None if it may."""
         answers = (callback(queue, task) for callback in self._callbacks["preemptive"])
         return next((cause for cause in answers if cause is not None), None)
@@ -295,12 +295,12 @@ class Session(SessionState):
 
     # Nodes
 
-    def pre_predicate(self, task: Task) -> PluginResult | None:
+    def pre_predicate_rejection(self, task: Task) -> PluginResult | None:
         """Prepare the task's filters. Return a verdict if that rules out all nodes, else None."""
         answers = (callback(task) for callback in self._callbacks["pre_predicate"])
         return next((verdict for verdict in answers if verdict is not None), None)
 
-    def predicate(self, task: Task, node: NodeInfo) -> tuple[PluginResult, ...]:
+    def predicate_rejections(self, task: Task, node: NodeInfo) -> tuple[PluginResult, ...]:
         """Return the verdicts of the first plugin that rejects the node; empty if none does."""
         charge_work(Units.NODE_FILTERED)
         for callback in self._callbacks["predicate"]:

@@ -39,14 +39,15 @@ def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
     """
     # The job's next pod is the first pending one that has requests and no scheduling gate.
     task = next(
-        (member for member in job.pending() if not member.gated and not member.best_effort), None
+        (member for member in job.pending_tasks() if not member.gated and not member.best_effort),
+        None,
     )
-    if task is None or session.pre_predicate(task) is not None:
+    if task is None or session.pre_predicate_rejection(task) is not None:
         return  # no pod waits, or it is rejected on all nodes whatever is evicted
-    # `preemptive` returns why the queue may not evict the pods of other queues, if it may not.
-    may_reclaim = session.preemptive(session.queues[job.queue], task) is None
+    # `why_cannot_reclaim` returns why the queue may not evict the pods of other queues, if it may not.
+    may_reclaim = session.why_cannot_reclaim(session.queues[job.queue], task) is None
     for node in session.nodes.values():
-        if is_unresolvable(session.predicate(task, node)):
+        if is_unresolvable(session.predicate_rejections(task, node)):
             continue
         same_queue, other_queues = _tasks_of_other_jobs(node, job)
         for action, callback, tasks in (

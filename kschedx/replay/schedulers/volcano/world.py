@@ -42,7 +42,7 @@ class SessionCluster(ClusterView):
         """The pods by namespace, and then by node name."""
         # Volcano lists the nodes whose pods have pod affinity or anti-affinity only once, when a
         # session opens. Pods that it places later add no node to these lists.
-        self._affinity_node_names = tuple(node.name for node in cluster.affinity_nodes)
+        self._affinity_node_names = tuple(node.name for node in cluster.nodes_with_affinity_pods)
         self._anti_affinity_node_names = tuple(
             node.name for node in cluster.required_anti_affinity_nodes
         )
@@ -51,7 +51,9 @@ class SessionCluster(ClusterView):
     def _refresh_affinity_nodes(self) -> None:
         """Set the base class's cached lists of nodes with affinity to the current node views."""
         attributes = self.__dict__
-        attributes["affinity_nodes"] = tuple(self.nodes[name] for name in self._affinity_node_names)
+        attributes["nodes_with_affinity_pods"] = tuple(
+            self.nodes[name] for name in self._affinity_node_names
+        )
         attributes["required_anti_affinity_nodes"] = tuple(
             self.nodes[name] for name in self._anti_affinity_node_names
         )
@@ -61,7 +63,7 @@ class SessionCluster(ClusterView):
 
     def nodes_that_may_score(self, pod: PodView) -> Iterable[NodeView]:
         """Return the nodes with a pod whose affinity may affect the scores of `pod`."""
-        return self.affinity_nodes
+        return self.nodes_with_affinity_pods
 
     def place(self, pod: PodView, node: str) -> None:
         self._replace_node(self.nodes[node].with_pod(pod), pod)
@@ -72,12 +74,12 @@ class SessionCluster(ClusterView):
             self.place(pod, node)
 
     def remove(self, pod: PodView, node: str) -> None:
-        self._replace_node(self.nodes[node].without((pod,)), pod)
+        self._replace_node(self.nodes[node].without_pods((pod,)), pod)
 
     def _replace_node(self, view: NodeView, pod: PodView) -> None:
         """Store the new view of a node after `pod` was added to it or removed from it."""
         self._nodes[view.name] = view
-        self.__dict__.pop("index", None)  # a cached property, which is now out of date
+        self.__dict__.pop("node_index", None)  # a cached property, which is now out of date
         namespace_pods = tuple(other for other in view.pods if other.namespace == pod.namespace)
         # This must be a new dict, because results about a namespace are cached by its identity.
         pods_by_node = dict(self._session_pods_by_namespace.get(pod.namespace, {}))

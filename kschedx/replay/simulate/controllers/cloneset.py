@@ -4,7 +4,7 @@ A CloneSet is like a Deployment without ReplicaSets. It can update a pod in plac
 pods (the `partition`) at the old revision. Each sync first works out a `CloneSetPlan`, and then
 creates, deletes or updates pods. An old pod that cannot be updated in place becomes *condemned*: a
 later sync deletes it when the limits allow that, and another creates its replacement.
-In `Revisions`, `update` is the newest revision, and `current` the one that old pods have.
+In `Revisions`, `update` is the newest revision, and `current_revision` the one that old pods have.
 
 Upstream: openkruise/kruise pkg/controller/cloneset/sync (1.9).
 Differences: the gates CloneSetPartitionRollback and PreparingUpdateAsUpdate are off, as they are by
@@ -99,7 +99,7 @@ def plan_sync(item: CloneSet, pods: Sequence[CountedPod]) -> CloneSetPlan:
     """Return what a sync may do with these pods. Upstream: calculateDiffsWithExpectation."""
     replicas = item.replicas
     partition = item.partition
-    limits = item.limits
+    limits = item.rollout_limits
 
     # Count the pods. A leaving pod still fills its place, unless a label of the CloneSet asks to
     # replace such pods at once.
@@ -170,7 +170,7 @@ def count_updates(plan: CloneSetPlan, pods: Sequence[CountedPod]) -> int:
 class CloneSetController(RevisionController[CloneSet]):
     """Keeps as many pods as a CloneSet has replicas, and updates them, if possible in place."""
 
-    basis = Basis.COMPARED
+    model_basis = Basis.COMPARED
 
     def __init__(self, world: World, owner: Owner) -> None:
         super().__init__(world, owner)
@@ -243,7 +243,11 @@ class CloneSetController(RevisionController[CloneSet]):
         names = self._names_for_new_pods()
         created = False
         for number in range(cap_pods_to_create(self.world, self.owner, existing, plan.create)):
-            revision = revisions.current if number < plan.missing_old else revisions.update
+            revision = (
+                revisions.current_revision
+                if number < plan.missing_old
+                else revisions.update_revision
+            )
             name = next(names)
             if f"{self.owner.namespace}/{name}" in self.world.store.pods:
                 continue  # the name's last pod is still terminating
@@ -281,7 +285,7 @@ class CloneSetController(RevisionController[CloneSet]):
             self._claims[name] = claim_names_of(item, name)
         pod = pod_from_template(template, item, name, {REVISION_LABEL: revision}, world.timestamp())
         pod = world.admission.admit_pod(with_claims(pod, self._claims[name]))
-        return world.create(pod, self.owner)
+        return world.create_pod(pod, self.owner)
 
     def _delete_unwanted(
         self, plan: CloneSetPlan, pods: Sequence[LivePod], counted: Mapping[str, CountedPod]
@@ -383,7 +387,11 @@ class CloneSetController(RevisionController[CloneSet]):
         revisions = self.revisions
         yield from kruise_assumptions(world, item)
         # The following feature gates matter only during an update with a partition.
-        if not item.partition or revisions is None or revisions.current == revisions.update:
+        if (
+            not item.partition
+            or revisions is None
+            or revisions.current_revision == revisions.update_revision
+        ):
             return
         pods = [live for live in world.store.pods_of(self.owner) if live.active]
         if len(pods) - len(self.updated_pods(pods)) < item.partition:
@@ -478,4 +486,4 @@ def _health_rank(live: LivePod) -> tuple[bool, ...]:
 
 def _age_rank(live: LivePod) -> tuple[Seconds, ...]:
     """Return a sort key: first the pod that became Ready last, restarted most, or is newest."""
-    return -(live.ready_since or 0), -live.restarts, -live.created
+    return -(live.ready_since or 0), -live.restarts, -live.created_at

@@ -40,7 +40,7 @@ class Controller(ABC, Generic[W]):
     `sync`. If the workload kind has rollouts, they also report which pods have the newest template.
     """
 
-    basis: Basis = Basis.SOURCE
+    model_basis: Basis = Basis.SOURCE
     """How kschedx knows what the real controller does. Every answer about a rollout states it."""
     awaited_state: ClassVar[str] = "available"
     """The state that a new pod must reach before the rollout continues.
@@ -55,7 +55,7 @@ class Controller(ABC, Generic[W]):
     warning: str = ""
     """A sentence for reports on a side effect of the controller's actions, such as lost data."""
 
-    failure: str = ""
+    failure_reason: str = ""
     """A clause on why the workload has failed for good, as a Job can; else empty."""
 
     def __init__(self, world: World, owner: Owner) -> None:
@@ -83,7 +83,7 @@ class Controller(ABC, Generic[W]):
         item = self.item
         name = f"{item.name}-{pod_suffix(world.admission.next_serial())}"
         pod = pod_from_template(template, item, name, labels, world.timestamp())
-        return world.create(world.admission.admit_replica(pod), self.owner)
+        return world.create_pod(world.admission.admit_replica(pod), self.owner)
 
     def desired_pods(self) -> int:
         return self.item.replicas
@@ -162,12 +162,12 @@ class Controller(ABC, Generic[W]):
     def untested_features(self) -> tuple[str, ...]:
         """The features in use whose model was not compared with the real controller.
 
-        They were written from its source code. `basis` applies to all other features.
+        They were written from its source code. `model_basis` applies to all other features.
         """
         return ()
 
     @property
-    def aborts_after(self) -> int | None:
+    def abort_after_seconds(self) -> int | None:
         """The seconds without progress after which the controller aborts this update.
 
         None if no abort is due in the update's current state.

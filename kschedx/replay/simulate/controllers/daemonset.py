@@ -5,7 +5,7 @@ room for the new pod. `DaemonSetController`, at the end of the file, is the entr
 takes several syncs for each node, and a cluster may have thousands of nodes. So `_IncrementalSync`,
 which does the work, examines only the nodes on which something has changed.
 
-In `Revisions`, `update` is the newest revision, and `current` the one from before the update.
+In `Revisions`, `update` is the newest revision, and `current_revision` the one from before the update.
 `item.replaces_pods` is false for the strategy OnDelete. A `terminal` pod has finished, a
 `terminating` one is being deleted, and an `active` one is neither.
 
@@ -95,7 +95,7 @@ class _SettledPods:
         self.inputs = item, revisions
         """The DaemonSet and the revisions for which this index is valid."""
         self.snapshot = world.snapshot
-        self.should_run = set(DaemonNodeFilter.of(item).names_in(world.cluster))
+        self.should_run = set(DaemonNodeFilter.of(item).node_names_in(world.cluster))
         """The names of the nodes that should run a pod of the DaemonSet."""
         self.on_node: dict[str, Sequence[LivePod]] = {}
         """The settled pod of each node that has one, by node name."""
@@ -126,7 +126,7 @@ class _SettledPods:
 
 def _is_outdated(live: LivePod, revisions: Revisions) -> bool:
     # A pod without a revision label counts as having the current revision.
-    return (live.revision or revisions.current) != revisions.update
+    return (live.revision or revisions.current_revision) != revisions.update_revision
 
 
 class _IncrementalSync:
@@ -147,7 +147,7 @@ class _IncrementalSync:
         self.tolerations = all_tolerations(item)
         self.should_run = settled.should_run.copy()
         """The names of the nodes that should run a pod of the DaemonSet."""
-        self.limits = item.limits(len(self.should_run))
+        self.limits = item.rollout_limits(len(self.should_run))
         """maxSurge and maxUnavailable, as numbers of nodes."""
         self.on_node = settled.on_node.copy()
         """The DaemonSet's pods that are on each node or pinned to it, by node name."""
@@ -182,7 +182,7 @@ class _IncrementalSync:
         )
         self.due.update(changed)
         old_limits = self.limits
-        self.limits = self.item.limits(len(self.should_run))
+        self.limits = self.item.rollout_limits(len(self.should_run))
         # The states of the nodes follow different rules with and without maxSurge.
         if bool(old_limits.max_surge) != bool(self.limits.max_surge):
             self.due.update(self.should_run, self.on_node)
@@ -255,10 +255,10 @@ class _IncrementalSync:
                 # Of several pods on a node, the oldest one that is bound to it is kept.
                 running = sorted(
                     (live for live in alive if not live.terminal),
-                    key=lambda live: (not live.node, live.created, live.key),
+                    key=lambda live: (not live.node, live.created_at, live.key),
                 )
                 # Like Kubernetes, this asks for one node only whether any surge is allowed.
-                if self.item.limits(1).max_surge == 0:
+                if self.item.rollout_limits(1).max_surge == 0:
                     to_delete |= {live.key: "one too many on its node" for live in running[1:]}
                 elif running:
                     to_delete |= self._surplus_with_surge(running)
@@ -414,10 +414,10 @@ class _IncrementalSync:
         # One pod that the simulation has created, freed from its node, stands for all new pods.
         created = (live for live in pods if live.key not in world.initial.store.pods)
         example = next(created, None)
-        if example is None or world.scheduler.reads_beyond_node(example.view, world.cluster):
+        if example is None or world.scheduler.depends_on_other_nodes(example.view, world.cluster):
             return False
         unpinned = world.cluster.view(example.pod.with_spec(node_name="", affinity=None))
-        rules = world.scheduler.rules(unpinned, world.cluster)
+        rules = world.scheduler.prepare_rules(unpinned, world.cluster)
         new_pod = replace(example, view=unpinned)
 
         def has_or_accepts_new_pod(name: str) -> bool:
@@ -426,7 +426,7 @@ class _IncrementalSync:
                 return True
             # With maxSurge, the new pod must fit beside the old one.
             leaving = () if self.limits.max_surge else self.on_node.get(name, ())
-            node = world.cluster.nodes[name].without(live.view for live in leaving)
+            node = world.cluster.nodes[name].without_pods(live.view for live in leaving)
             return rules.fits(node) and admission_failure(new_pod, node) is None
 
         return all(has_or_accepts_new_pod(name) for name in self.should_run)
@@ -436,7 +436,7 @@ class _IncrementalSync:
         world = self.world
         if live.node not in world.cluster.nodes or live.node in world.initial.dead_nodes:
             return False
-        if live.stuck or live.pod.blocking_finalizers:
+        if live.cannot_start_or_stop or live.pod.blocking_finalizers:
             return False
         # A pod that was not Ready in the snapshot may never become Ready.
         starts = live.ready or live.key not in world.initial.store.pods
@@ -446,17 +446,17 @@ class _IncrementalSync:
         """Create a pod of the newest revision, with an affinity that pins it to the node."""
         template = self.item.spec.template
         name = f"{self.item.name}-{pod_suffix(self.world.admission.next_serial())}"
-        labels = {REVISION_LABEL: self.revisions.update}
+        labels = {REVISION_LABEL: self.revisions.update_revision}
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
         affinity = pin_to_node(node, pod.spec.affinity)
         pod = pod.with_spec(affinity=affinity, tolerations=self.tolerations)
-        self.world.create(self.world.admission.admit_pod(pod), self.owner)
+        self.world.create_pod(self.world.admission.admit_pod(pod), self.owner)
 
 
 class DaemonSetController(RevisionController[DaemonSet]):
     """Keeps one pod of a DaemonSet on each of its nodes, and updates them node by node."""
 
-    basis = Basis.COMPARED
+    model_basis = Basis.COMPARED
     assumption: ClassVar[str] = "the DaemonSet updates its nodes in alphabetical order"
     _sync: _IncrementalSync | None = None
 
@@ -502,4 +502,4 @@ class DaemonSetController(RevisionController[DaemonSet]):
         return self._sync is not None and self._sync.is_sure_to_complete()
 
     def desired_pods(self) -> int:
-        return len(DaemonNodeFilter.of(self.item).names_in(self.world.cluster))
+        return len(DaemonNodeFilter.of(self.item).node_names_in(self.world.cluster))

@@ -75,7 +75,7 @@ class DeletionOrder:
         If the choice does not affect which pending pods fit, the first pod is returned.
         """
         cluster = self._world.cluster
-        if self._world.choices.by_chance:
+        if self._world.choices.varies_preemption:
             # This simulation samples at random, as the choice also decides who has to be preempted.
             return equals[self._world.choose(len(equals))]
         # Without a replacement or a pending pod, nothing could use the freed room.
@@ -174,7 +174,7 @@ def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:
     """Return the distinct shapes of the pending pods that are not of the workload of `live`."""
     owner = world.store.workload_of(live)
     shapes: dict[str, PodView] = {}
-    for key, view in islice(world.cache.waiting.items(), MAX_WAITING_PODS):
+    for key, view in islice(world.cache.pending_pods.items(), MAX_WAITING_PODS):
         waiting = world.store.pods.get(key)
         if waiting is not None and owner is not None and world.store.workload_of(waiting) == owner:
             continue

@@ -50,7 +50,7 @@ class _ReplicaSets:
         self.item = item
         self.owner = Owner.of(item)
         self.wanted = item.replicas
-        limits = item.limits
+        limits = item.rollout_limits
         self.max_pods = self.wanted + limits.max_surge
         self.min_available = self.wanted - limits.max_unavailable
         self._all: list[ReplicaSet] | None = None
@@ -125,7 +125,7 @@ class _ReplicaSets:
 class DeploymentController(Controller[Deployment]):
     """Scales the ReplicaSets of a Deployment. Their own controllers create the pods."""
 
-    basis = Basis.COMPARED
+    model_basis = Basis.COMPARED
 
     def sync(self) -> None:
         """Scale the ReplicaSets by one step. Upstream: syncDeployment."""
@@ -181,7 +181,7 @@ class DeploymentController(Controller[Deployment]):
         newest = self._new_replica_set()
         if self.item.paused or newest is None or deadline is None or deadline >= _NO_DEADLINE:
             return None
-        if changes == 1 and self.world.initial.count_active(newest):
+        if changes == 1 and self.world.initial.count_active_pods(newest):
             # The newest ReplicaSet had pods before the only change, so the template is not new.
             # Then there is no rollout, and no deadline.
             return None
@@ -203,14 +203,14 @@ class DeploymentController(Controller[Deployment]):
         started_at, _ = self.world.changes[-1]
         yield started_at
         for event in self.world.events:
-            if event.at < started_at or event.workload != self.owner:
+            if event.at_seconds < started_at or event.workload != self.owner:
                 continue
             is_new_pod = event.pod.owner == newest
             if event.code == "ready":
-                yield event.at
-                yield event.at + self.item.min_ready_seconds
+                yield event.at_seconds
+                yield event.at_seconds + self.item.min_ready_seconds
             elif event.code == ("created" if is_new_pod else "deleted"):
-                yield event.at
+                yield event.at_seconds
 
 
 def _total_replicas(replica_sets: Iterable[ReplicaSet]) -> int:

@@ -66,7 +66,7 @@ class DisruptionController:
             for key in index.covering(live.pod):
                 affected_keys[key] = None
                 if key not in self._covered_pod_keys:
-                    self._covered_pod_keys[key] = set(world.initial.covered_keys(key))
+                    self._covered_pod_keys[key] = set(world.initial.pod_keys_of_budget(key))
                 if live.key in world.store.pods:
                     self._covered_pod_keys[key].add(live.key)
                 else:
@@ -89,7 +89,7 @@ class DisruptionController:
             if key in self._baselines:
                 continue
             budget = world.snapshot.all(PodDisruptionBudget)[key]
-            health = _count_health(budget, initial.covered_pods(key), initial.store.workloads)
+            health = _count_health(budget, initial.pods_of_budget(key), initial.store.workloads)
             if health is None:  # the replica count of a covered workload is unknown
                 continue
             if health.expected and budget.status.sync_failed:
@@ -126,7 +126,7 @@ class DisruptionController:
             budget = stored[key]
             pod_keys = {live.key for live in pods}
             previous_pod_keys = self._covered_pod_keys.get(
-                key, set(world.initial.covered_keys(key))
+                key, set(world.initial.pod_keys_of_budget(key))
             )
             self._covered_pod_keys[key] = pod_keys
             is_affected = pod_keys != previous_pod_keys or budget in budgets
@@ -143,7 +143,7 @@ class DisruptionController:
         world = self._world
         current = world.snapshot.all(PodDisruptionBudget)[key]
         if key not in self._baselines:
-            pods = world.initial.covered_pods(key)
+            pods = world.initial.pods_of_budget(key)
             workloads = world.initial.store.workloads
             self._baselines[key] = current, _count_health(current, pods, workloads)
         baseline, baseline_health = self._baselines[key]
@@ -179,9 +179,9 @@ def _with_status(budget: PodDisruptionBudget, health: BudgetHealth) -> PodDisrup
     status = replace(
         budget.status,
         observed_generation=observed_generation,
-        disruptions_allowed=health.allowed,
+        disruptions_allowed=health.disruptions_allowed,
         current_healthy=health.healthy,
-        desired_healthy=health.desired,
+        desired_healthy=health.desired_healthy,
         expected_pods=health.expected,
     )
     return replace(budget, status=status)

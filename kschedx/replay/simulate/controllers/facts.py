@@ -34,7 +34,7 @@ class OutsideWait(Record):
 
     cause: str
     """A clause that says who waits for what."""
-    until: str
+    end_condition_text: str
     """A clause that follows "once", such as "the cluster is green"."""
     advice: str
     """A sentence that tells the user what to do about the wait, without the full stop."""

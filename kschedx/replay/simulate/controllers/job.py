@@ -2,7 +2,7 @@
 
 It helps to answer whether a drain or another change makes a running Job fail. For example, the
 eviction of its pod ends a Job with `backoffLimit: 0`. The controller then puts the reason into its
-field `failure`. If the outcome depends on something unknown, it reports the Job as not checked.
+field `failure_reason`. If the outcome depends on something unknown, it reports the Job as not checked.
 
 Upstream: pkg/controller/job/job_controller.go syncJob, manageJob; pod_failure_policy.go (v1.35.4).
 Differences: no pod completes, and a lost one is replaced without a delay. Failures are not counted
@@ -45,7 +45,7 @@ class JobController(ReplicaController[Job]):
     def desired_pods(self) -> int:
         if self.owner in self.world.new_workloads:
             return self.item.replicas
-        return self.world.initial.count_active(self.owner)
+        return self.world.initial.count_active_pods(self.owner)
 
     def sync(self) -> None:
         store = self.world.store
@@ -53,7 +53,7 @@ class JobController(ReplicaController[Job]):
         for lost_pod in self._active - active:
             self._count_failure(lost_pod)
         self._apply_deadline()
-        wanted = 0 if self.failure else self.desired_pods()
+        wanted = 0 if self.failure_reason else self.desired_pods()
         if self.item.spec.waits_for_stopping_pods and wanted > len(active):
             # With podReplacementPolicy Failed, a pod is replaced only when it has fully stopped.
             pods = store.pods_of(self.owner)
@@ -68,7 +68,7 @@ class JobController(ReplicaController[Job]):
         remaining = seconds_to_new_deadline(original, self.item, self.world.initial.snapshot)
         if remaining is not None and remaining <= CONTROLLER_SECONDS:
             deadline = self.item.spec.active_deadline_seconds
-            self.failure = f"it exceeds its new activeDeadlineSeconds of {deadline}"
+            self.failure_reason = f"it exceeds its new activeDeadlineSeconds of {deadline}"
 
     def _count_failure(self, lost_pod: tuple[str, str]) -> None:
         """Apply the Job's failure rules to the loss of the pod with this key and uid."""
@@ -84,11 +84,11 @@ class JobController(ReplicaController[Job]):
             self._failed_pods += 1
 
         if action in ("FailJob", "FailIndex"):
-            self.failure = "its podFailurePolicy fails the Job when a pod is disrupted"
+            self.failure_reason = "its podFailurePolicy fails the Job when a pod is disrupted"
         elif action == "Count" and spec.backoff_limit_per_index == 0:
-            self.failure = "the lost pod exceeds its backoffLimitPerIndex of 0"
+            self.failure_reason = "the lost pod exceeds its backoffLimitPerIndex of 0"
         elif action == "Count" and self._failed_pods > spec.backoff_limit:
-            self.failure = f"the lost pod exceeds its backoffLimit of {spec.backoff_limit}"
+            self.failure_reason = f"the lost pod exceeds its backoffLimit of {spec.backoff_limit}"
         elif action_if_killed.startswith("Fail") or (action == "Count" and self._may_be_at_limit):
             self.world.not_checked[str(self.owner)] = "the lost pod may fail the Job"
 

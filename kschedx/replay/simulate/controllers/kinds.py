@@ -50,7 +50,7 @@ CONTROLLERS: Final[Mapping[type[Workload], Deferred[type[Controller[Any]]]]] = {
 def why_not_simulated(item: Workload) -> str:
     """Return why the workload cannot be simulated; empty if it can."""
     if type(item) in CONTROLLERS:
-        return item.not_simulated
+        return item.not_simulated_reason
     return f"the controller of {item.kind} is not simulated"
 
 

@@ -63,7 +63,7 @@ def lifecycle_state(world: World, live: LivePod) -> str:
 
 def blocking_hook_state(world: World, live: LivePod) -> str:
     """Return the lifecycle state in which a hook keeps the pod; empty if no hook blocks it."""
-    if world.keeps_waiting and _awaited_hook(world, live):
+    if world.outside_waits_never_end and _awaited_hook(world, live):
         return lifecycle_state(world, live)
     return ""
 
@@ -77,7 +77,7 @@ def hook_wait(world: World, owner: Owner) -> OutsideWait | None:
     verb = inflect(len(pod_names), "waits for its", "wait for their")
     return OutsideWait(
         cause=f"{pods} {verb} {hooks} hook",
-        until=f"the {hooks} hook has passed",
+        end_condition_text=f"the {hooks} hook has passed",
         advice=(
             f"Wait for the controller that handles the {hooks} hook, "
             f"or find out why it does not release {pods}"
@@ -116,7 +116,7 @@ def update_in_place_or_request_deletion(
     if policy not in IN_PLACE:
         return True
     old = revisions.templates.get(revision)
-    new = revisions.templates[revisions.update]
+    new = revisions.templates[revisions.update_revision]
     if old is None:
         world.not_checked[str(live.owner)] = Unknown.NOT_READ.of("revision", revision)
         return False
@@ -132,14 +132,14 @@ def update_in_place_or_request_deletion(
     pod = live.pod
     # Labels that did not come from the old template are kept.
     kept = {key: value for key, value in pod.labels.items() if key not in old.metadata.labels}
-    labels = {**kept, **new.metadata.labels, REVISION_LABEL: revisions.update}
+    labels = {**kept, **new.metadata.labels, REVISION_LABEL: revisions.update_revision}
     spec = with_images_of(pod.spec, new.spec)
     # The annotation with which kschedx starts a rollout stands for a new image, and so restarts
     # the containers. Other new labels and annotations restart none.
     restarts = old.spec != new.spec or RESTART_ANNOTATION in new.metadata.annotations
     pod = replace(pod, metadata=replace(pod.metadata, labels=labels), spec=spec)
     live = world.update_in_place(live, pod, restarts=restarts)
-    if restarts and live.node and not live.stuck:
+    if restarts and live.node and not live.cannot_start_or_stop:
         kubelet.start(world, live)
     return False
 
@@ -147,7 +147,7 @@ def update_in_place_or_request_deletion(
 def kruise_assumptions(world: World, item: Workload) -> Iterator[str]:
     """Yield clauses on what the simulation assumes about a workload's hooks and OpenKruise."""
     owner = Owner.of(item)
-    if _hooks_of(world, owner) and not world.keeps_waiting:
+    if _hooks_of(world, owner) and not world.outside_waits_never_end:
         assumption = "its lifecycle hooks pass at once"
         pod_names, hooks = _waiting_pods_and_hooks(world, owner)
         if pod_names:

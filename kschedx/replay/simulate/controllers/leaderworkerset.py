@@ -160,7 +160,7 @@ def _with_exclusive_topology(pod: Pod, topology_key: str, leader_domain: str | N
 class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
     """Runs the groups of a LeaderWorkerSet, and updates them from the highest down."""
 
-    basis = Basis.COMPARED
+    model_basis = Basis.COMPARED
     awaited_state: ClassVar[str] = "Ready"
 
     def __init__(self, world: World, owner: Owner) -> None:
@@ -263,7 +263,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
     @property
     def _indexes(self) -> range:
         """The indexes of the groups that should run, up to the limit of what is simulated."""
-        limit = max(MAX_PODS_PER_CONTROLLER, self.world.initial.count_active(self.owner))
+        limit = max(MAX_PODS_PER_CONTROLLER, self.world.initial.count_active_pods(self.owner))
         return range(min(self._group_count, limit))
 
     def _record_revision(self, item: LeaderWorkerSet) -> bool:
@@ -287,7 +287,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         Upstream: rollingUpdateParameters.
         """
         replicas = item.replicas
-        limits = item.limits
+        limits = item.rollout_limits
         count = self._group_count
         is_scaling_up = count < replicas
         if self._record_revision(item):
@@ -414,7 +414,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         ]
         if new_workers and world.race_happens(Race.WORKERS_LAG, self.owner):
             # The workers come late: only after the pods have been unchanged for a while.
-            due_at = world.pods_changed_at + 2 * world.timing.gone_seconds
+            due_at = world.pods_changed_at + 2 * world.timing.removal_seconds
             if due_at > world.now:
                 world.event_queue.add(due_at, RESYNC, self.owner)
                 return
@@ -455,7 +455,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             leader_node = world.cache.node(leader.node) if leader is not None else None
             leader_domain = leader_node.labels.get(topology_key) if leader_node else None
             pod = _with_exclusive_topology(pod, topology_key, leader_domain)
-        created = world.create(world.admission.admit_pod(pod), self.owner)
+        created = world.create_pod(world.admission.admit_pod(pod), self.owner)
         if created:
             self._may_create -= 1
         return created
@@ -497,7 +497,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             index for index in reversed(old) if index >= self._partition and leaders[index].active
         ]
         has_new_leader = any(
-            live.created == world.now and not live.node for live in leaders.values()
+            live.created_at == world.now and not live.node for live in leaders.values()
         )
         if outdated and has_new_leader and self._postpone_deletion():
             return
@@ -515,10 +515,12 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             if outdated and outdated[0] >= max(unavailable, default=0):
                 return [outdated[0]]
             return []
-        limits = self.item.limits
+        limits = self.item.rollout_limits
         max_unavailable = max(limits.max_surge + limits.max_unavailable, 1)
         # Since Kubernetes 1.38, pods below the partition do not count towards maxUnavailable.
-        counted = sum(index >= self._partition or not server.since(38) for index in unavailable)
+        counted = sum(
+            index >= self._partition or not server.is_at_least(38) for index in unavailable
+        )
         budget = max(max_unavailable - counted, 0)
         # Since 1.37, outdated pods that are unavailable anyway are deleted whatever the budget is.
         broken = [index for index in outdated if index in unavailable and server.minor >= 37]

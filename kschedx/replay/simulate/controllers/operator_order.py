@@ -53,7 +53,9 @@ def replacement_order(
 
     order = []
     for rank, role in enumerate(rules.roles):
-        names = sorted((name for name in pods if rules.rank_of(pods[name]) == rank), key=sort_key)
+        names = sorted(
+            (name for name in pods if rules.role_index_of(pods[name]) == rank), key=sort_key
+        )
         first = choose(len(names)) if role.has_unknown_order and len(names) > 1 else 0
         rotated = names[first:] + names[:first]
         order += [(name, role) for name in rotated]
@@ -86,7 +88,7 @@ def next_deletions(slots: Sequence[Slot], rules: PodReplacement) -> Iterator[Liv
                 yield old_pod
             if not rules.counts_later_pods:
                 down.append(slot)
-        elif old_pod and has_budget and not _must_stay(slot, slots, down, rules.guards_off):
+        elif old_pod and has_budget and not _must_stay(slot, slots, down, rules.disabled_guards):
             yield old_pod
             down.append(slot)
         elif old_pod and not rules.passes_waiting_pods:

@@ -131,7 +131,7 @@ class OrderedController(Controller[NamedPods]):
         """A clause on the setting that pauses the operator for this resource; usually empty."""
         self._health = self.resource.health if self.resource else ""
         """The health that the resource's status reports, such as "yellow"."""
-        self.basis = basis_of(item)
+        self.model_basis = basis_of(item)
 
         original = world.initial.store.workloads.get(owner)
         original_pods = original.pods if isinstance(original, NamedPods) else ()
@@ -176,7 +176,7 @@ class OrderedController(Controller[NamedPods]):
         guards_off = rules.guards_disabled_by(annotations)
         if max_unavailable < 0 or Guard.BUDGET in guards_off:
             max_unavailable = len(item.pods)  # no limit
-        rules = replace(rules, max_unavailable=max_unavailable, guards_off=guards_off)
+        rules = replace(rules, max_unavailable=max_unavailable, disabled_guards=guards_off)
 
         # The order of Elasticsearch's data tiers, and the quorum of the last role (its masters),
         # matter only in an upgrade to a higher version of the application.
@@ -188,7 +188,9 @@ class OrderedController(Controller[NamedPods]):
         if not is_upgrade or Guard.TIER_ORDER in guards_off:
             rules = replace(rules, tier_order=())
         last_rank = len(rules.roles) - 1
-        last_role_pods = {pod.name for pod in item.pods if rules.rank_of(pod.labels) == last_rank}
+        last_role_pods = {
+            pod.name for pod in item.pods if rules.role_index_of(pod.labels) == last_rank
+        }
         self._deferred = last_role_pods if is_upgrade and rules.quorum else set()
         if 0 < len(self._deferred) < rules.quorum:
             # With too few masters for a rolling upgrade, the operator waits for no pod to be Ready.
@@ -197,7 +199,7 @@ class OrderedController(Controller[NamedPods]):
                 roles=(Role("pod"),),
                 tiers=(),
                 max_unavailable=len(item.pods),
-                bad_health=(),
+                guards_by_bad_health=(),
             )
 
         self._blocked_by_health = self._pods_blocked_by_health(rules, images)
@@ -242,8 +244,8 @@ class OrderedController(Controller[NamedPods]):
         self, rules: PodReplacement, images: Mapping[str, tuple[str, str]]
     ) -> set[str]:
         """Return the names of the pods that the application's bad health keeps from restarting."""
-        guard = dict(rules.bad_health).get(self._health)
-        if guard is None or guard in rules.guards_off:
+        guard = dict(rules.guards_by_bad_health).get(self._health)
+        if guard is None or guard in rules.disabled_guards:
             return set()
         if guard is not Guard.DEGRADED:  # any bad health but yellow blocks all pods
             return set(images)
@@ -361,7 +363,7 @@ class OrderedController(Controller[NamedPods]):
             creation_timestamp=world.timestamp(),
         )
         new = Pod(metadata=metadata, spec=pod.template.spec, status=PodStatus(phase="Pending"))
-        if world.create(world.admission.admit_pod(new), self._direct_owner_of(pod)):
+        if world.create_pod(world.admission.admit_pod(new), self._direct_owner_of(pod)):
             self._made_from[pod.name] = pod.template
 
     def _resize_in_place(self) -> None:
@@ -396,7 +398,7 @@ class OrderedController(Controller[NamedPods]):
         if self._health_may_recover and _count_ready(pods) >= len(wanted):
             self._health_has_recovered = True
         # Bad health is assumed to pass at once, unless the simulation is told to keep waiting.
-        health_stays_bad = self.world.keeps_waiting and not self._health_has_recovered
+        health_stays_bad = self.world.outside_waits_never_end and not self._health_has_recovered
         blocked = self._blocked_by_health if health_stays_bad else ()
         others_are_outdated = bool(wanted.keys() - self._deferred - updated)
         deferred = self._deferred if others_are_outdated else ()
@@ -477,7 +479,7 @@ class OrderedController(Controller[NamedPods]):
         rules = self._default_rules
         return OutsideWait(
             cause=f"{rules.operator} restarts no Ready pod while the health is {self._health}",
-            until=f"the cluster is {rules.good_health}",
+            end_condition_text=f"the cluster is {rules.good_health}",
             advice=f"Wait until {self.owner} is {rules.good_health}, or find out why it is not",
         )
 
@@ -519,7 +521,7 @@ class OrderedController(Controller[NamedPods]):
                 "replaces one pod at a time while the others are Ready"
             )
             return
-        if self._blocked_by_health and not self.world.keeps_waiting:
+        if self._blocked_by_health and not self.world.outside_waits_never_end:
             yield f"the application recovers from {self._health} health"
         yield f"{rules.assumption} after the recovery" if self.outside_wait() else rules.assumption
 

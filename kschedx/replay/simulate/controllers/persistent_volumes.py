@@ -107,7 +107,7 @@ def claims_for_class(
         if claim.spec.volume_name or claim.metadata.deletion_timestamp:
             continue
         if claim.uses_default_class and gives_default:
-            yield admission.claim(claim)
+            yield admission.admit_claim(claim)
         elif is_new and storage_class_name(claim) == item.name:
             yield claim
 
@@ -120,7 +120,7 @@ def _immediate_volume(
     Volumes in `taken` are not used. Returns None if the claim has to wait.
     """
     # The cluster that `check --no-cluster` invents has a volume for every claim.
-    if snapshot.assumed_nodes:
+    if snapshot.invented_node_count:
         return _provision_volume(claim, snapshot)
     class_name = storage_class_name(claim)
     storage_class = snapshot.get(StorageClass, class_name) if class_name else None
@@ -172,7 +172,7 @@ def _existing_volume(
     """
     volumes = snapshot.all(PersistentVolume)
     try:
-        matches = VolumeMatcher(volumes.values(), release.minor).matches(claim)
+        matches = VolumeMatcher(volumes.values(), release.minor).matching_volumes(claim)
     except SelectorError:
         return None  # an invalid selector matches no volume
     match = (

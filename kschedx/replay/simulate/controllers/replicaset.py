@@ -138,7 +138,7 @@ def choose_pods_to_delete(
             -pods_per_node.get(live.node, 0),
             _age_bucket(world, live.ready_since),
             -live.restarts,
-            _age_bucket(world, live.created),
+            _age_bucket(world, live.created_at),
         )
 
     pods_by_rank: dict[tuple[float, ...], list[LivePod]] = {}
@@ -165,9 +165,9 @@ def _choose_among_equals(
     """
     chosen: list[LivePod] = []
     # The simulation starts at second 0, so pods from the real cluster were created by then.
-    with_real_uid = [live for live in equals if live.created <= 0 and live.pod.metadata.uid]
+    with_real_uid = [live for live in equals if live.created_at <= 0 and live.pod.metadata.uid]
     with_real_uid.sort(key=lambda live: live.pod.metadata.uid)
-    without_real_uid = [live for live in equals if live.created > 0 or not live.pod.metadata.uid]
+    without_real_uid = [live for live in equals if live.created_at > 0 or not live.pod.metadata.uid]
     deletion_order = DeletionOrder(world, _replacement_pod(world, item))
     while len(chosen) < count:
         # The pod with the lowest uid, and the next ones as long as they have exactly its age.
@@ -183,7 +183,7 @@ def _choose_among_equals(
 
 
 def _ages(live: LivePod) -> tuple[Seconds | None, Seconds]:
-    return live.ready_since, live.created
+    return live.ready_since, live.created_at
 
 
 def _replacement_pod(world: World, item: Object) -> PodView | None:

@@ -29,9 +29,9 @@ R = TypeVar("R", bound=Rollable)
 class Revisions(Record):
     """A StatefulSet's or DaemonSet's revisions, by name."""
 
-    current: str
+    current_revision: str
     """The revision that the pods had before the rollout that is under way; else `update`."""
-    update: str
+    update_revision: str
     """The newest revision, to which a rollout updates the pods."""
     templates: dict[str, PodTemplate] = field(default_factory=dict)
     """The pod template of each revision whose template is known."""
@@ -45,12 +45,16 @@ class Revisions(Record):
         if matching:
             # Several revisions can look equal, if they differ only in fields that were not read.
             # If the update revision is among them, the template has not changed.
-            return self if self.update in matching else replace(self, update=matching[0])
-        return replace(self, update=name, templates={**self.templates, name: template})
+            return (
+                self
+                if self.update_revision in matching
+                else replace(self, update_revision=matching[0])
+            )
+        return replace(self, update_revision=name, templates={**self.templates, name: template})
 
     def with_update_completed(self) -> Self:
         """Return the revisions as they are after a completed rollout."""
-        return replace(self, current=self.update)
+        return replace(self, current_revision=self.update_revision)
 
 
 class RevisionController(Controller[R]):
@@ -106,13 +110,13 @@ class RevisionController(Controller[R]):
         """Return the pod's revision. A pod without the label counts as the current revision."""
         if live.revision or self.revisions is None:
             return live.revision
-        return self.revisions.current
+        return self.revisions.current_revision
 
     def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
         revisions = self.revisions
         if revisions is None:
             return pods
-        return [live for live in pods if self.revision_of(live) == revisions.update]
+        return [live for live in pods if self.revision_of(live) == revisions.update_revision]
 
     def has_template(self, live: LivePod, template: PodTemplate) -> bool:
         revisions = self.revisions

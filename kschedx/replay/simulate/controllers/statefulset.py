@@ -76,7 +76,7 @@ def _spec_of(item: StatefulSet, server: Release) -> DefaultedSetSpec:
     """Return the StatefulSet's spec with the defaults and feature gates of this release."""
     spec = item.spec
     strategy = spec.update_strategy
-    limited_from = min(item.partition, item.replicas) if server.since(38) else 0
+    limited_from = min(item.partition, item.replicas) if server.is_at_least(38) else 0
     max_unavailable = item.max_unavailable_of(item.replicas - limited_from)
     return DefaultedSetSpec(
         start=item.first_ordinal,
@@ -153,10 +153,10 @@ class StatefulSetSync:
 
     def revision_of(self, live: LivePod) -> str:
         # A pod in a hand-written file may lack the label. It then counts as the current revision.
-        return live.revision or self.revisions.current
+        return live.revision or self.revisions.current_revision
 
     def is_outdated(self, live: LivePod) -> bool:
-        return self.revision_of(live) != self.revisions.update
+        return self.revision_of(live) != self.revisions.update_revision
 
     # The steps of a sync
 
@@ -199,7 +199,7 @@ class StatefulSetSync:
 
     def deletes_surplus_first(self) -> bool:
         """Whether surplus pods are deleted even if the missing ones cannot be created."""
-        return self.world.server.since(38) and not self.spec.ordered
+        return self.world.server.is_at_least(38) and not self.spec.ordered
 
     def _scale(self) -> bool:
         """Create missing pods and delete surplus ones, and return whether the sync goes on."""
@@ -260,7 +260,7 @@ class StatefulSetSync:
             ensure_claims(self.world, self.item, name)
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
         pod = with_claims(pod, claim_names_of(self.item, name))
-        created = self.world.create(self.world.admission.admit_pod(pod), self.owner, refusal)
+        created = self.world.create_pod(self.world.admission.admit_pod(pod), self.owner, refusal)
         if created:
             self.may_create -= 1
         else:
@@ -270,7 +270,7 @@ class StatefulSetSync:
 
     def _revision_for(self, index: int) -> str:
         """Return the revision for a new pod at this index. Upstream: newVersionedStatefulSetPod."""
-        current = self.revisions.current
+        current = self.revisions.current_revision
         first_updated_index = self.spec.partition
         if not self.spec.has_rolling_update:
             # Without a partition, the number of pods with the current revision takes its place.
@@ -278,7 +278,7 @@ class StatefulSetSync:
             first_updated_index = sum(self.revision_of(live) == current for live in staying)
         if self.spec.strategy == ROLLING_UPDATE and index < first_updated_index:
             return current
-        return self.revisions.update
+        return self.revisions.update_revision
 
     def _process_condemned(self) -> bool:
         """Delete surplus pods, highest ordinal first, and return whether the sync goes on.
@@ -392,7 +392,7 @@ class StatefulSetSync:
 class StatefulSetController(RevisionController[StatefulSet]):
     """Creates the numbered pods of a StatefulSet, and updates them from the highest ordinal."""
 
-    basis = Basis.COMPARED
+    model_basis = Basis.COMPARED
     awaited_state: ClassVar[str] = "Ready"
     sync_type: ClassVar[type[StatefulSetSync]] = StatefulSetSync
     """The class that performs one sync. The controller for OpenKruise has its own."""

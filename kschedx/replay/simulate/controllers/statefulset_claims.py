@@ -75,7 +75,7 @@ def ensure_claims(world: World, item: Workload, pod_name: str) -> None:
     """
     initial_snapshot = world.initial.snapshot
     existed = initial_snapshot.get(type(item), f"{item.namespace}/{item.name}") is not None
-    if existed and not initial_snapshot.read(PersistentVolumeClaim, item.namespace):
+    if existed and not initial_snapshot.was_read(PersistentVolumeClaim, item.namespace):
         return
     names = claim_names_of(item, pod_name)
     world.create_claims(
@@ -114,7 +114,7 @@ def gets_claims_while_pending(live: LivePod) -> bool:
     Upstream: createMissingPersistentVolumeClaims, which is called for each Pending pod.
     """
     # A simulated pod stays Pending until it is Ready, while a real one is Running before that.
-    return live.pod.status.phase == "Pending" and (not live.node or live.created <= 0)
+    return live.pod.status.phase == "Pending" and (not live.node or live.created_at <= 0)
 
 
 def reference_to_set(item: Workload) -> OwnerReference:

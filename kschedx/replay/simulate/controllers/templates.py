@@ -43,15 +43,15 @@ def pod_suffix(serial: int) -> str:
 
 def reference_to(owner: Object) -> OwnerReference:
     """Return the owner reference of the pods or ReplicaSets that are made for `owner`."""
-    if isinstance(owner, Workload) and owner.members:
+    if isinstance(owner, Workload) and owner.direct_pod_owners:
         # The pods of an operator's resource belong to one of its members, such as a StatefulSet.
-        return owner.members[0]
+        return owner.direct_pod_owners[0]
     kind = BY_TYPE[type(owner)]
     return OwnerReference(
         kind=kind.kind,
         name=owner.name,
         uid=owner.metadata.uid,
-        api_version=kind.api_version if kind.custom else "apps/v1",
+        api_version=kind.api_version if kind.is_custom else "apps/v1",
         controller=True,
     )
 

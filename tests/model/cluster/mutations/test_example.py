@@ -229,6 +229,6 @@ def test_real_pods_differ_from_their_templates_only_by_what_was_added(dump):
     found = {repr(each.mutation) for each in examples if each and each.mutation}
     # OpenShift runs the plugin PodTolerationRestriction.
     toleration = Toleration("node.kubernetes.io/memory-pressure", "Exists", "", "NoSchedule")
-    added = {repr(Mutation(added={"tolerations": (toleration,)}))}
+    added = {repr(Mutation(added_list_entries={"tolerations": (toleration,)}))}
     assert any(examples)
     assert found == (added if "openshift" in dump.name else set())

@@ -276,7 +276,7 @@ def test_a_pod_that_is_added_to_a_live_cluster_gets_defaults() -> None:
         "metadata": {"name": "p", "namespace": "default", "uid": "copied"},
         "spec": {"containers": [{"resources": {"limits": {"cpu": "2"}}}]},
     }
-    held = Snapshot(as_stored=True).with_objects([msgspec.convert(raw, Pod)])
+    held = Snapshot(is_from_api_server=True).with_objects([msgspec.convert(raw, Pod)])
 
     (container,) = with_defaults(held, Release(35)).all(Pod)["default/p"].spec.containers
 

@@ -72,9 +72,9 @@ def essence(decision: Decision) -> object:
         name: [victim.key for victim in found.victims]
         for name, found in preemption.candidates.items()
     }
-    return decision.winners or (
-        decision.rejected_by,
-        dict(decision.causes),
+    return decision.best_nodes or (
+        decision.rejecting_plugins,
+        dict(decision.node_count_by_cause),
         decision.unknown_reason,
         evicted or {},
     )
@@ -86,7 +86,7 @@ def test_cached_decisions_equal_fresh_ones_while_the_cluster_changes(
     specs: list[dict[str, Any]], data: st.DataObject
 ) -> None:
     scheduler = KubeScheduler(RELEASE)
-    cache = scheduler.decisions()
+    cache = scheduler.new_decision_cache()
     at = cluster(*(node(name, labels={HOST: name, "rack": name}) for name in ("n0", "n1", "n2")))
 
     for step in range(10):
@@ -106,13 +106,13 @@ def test_replicas_that_keep_apart_by_host_need_no_full_cycle() -> None:
         labels = {"app": "a", "apps.kubernetes.io/pod-index": str(number)}
         return pod(f"a-{number}", labels=labels, node=home, spec={"affinity": apart(term("a"))})
 
-    cache = KubeScheduler(RELEASE).decisions()
+    cache = KubeScheduler(RELEASE).new_decision_cache()
     at = cluster(*(node(name, labels={HOST: name}) for name in ("n0", "n1", "n2")))
     winners = []
 
     with patch.object(KubeScheduler, "attempt", side_effect=AssertionError):
         for number in range(4):
-            winners.append(cache.decide(at.view(replica(number)), at).winners)
+            winners.append(cache.decide(at.view(replica(number)), at).best_nodes)
             at = at.with_objects(replica(number, home) for home in winners[-1][:1])
 
     assert winners == [("n0", "n1", "n2"), ("n1", "n2"), ("n2",), ()]

@@ -63,7 +63,7 @@ def test_a_profile_keeps_its_points_args_and_weights() -> None:
             ),
             ProfileSpec("default-scheduler", percentage_of_nodes_to_score=100),
         ),
-        (Extender("http://127.0.0.1:1", filters=True, ignored_resources=("example.com/a",)),),
+        (Extender("http://127.0.0.1:1", filters_nodes=True, ignored_resources=("example.com/a",)),),
     )
 
 

@@ -32,7 +32,12 @@ def test_device_claims_are_not_checked_where_their_gate_is_off_only_by_default(g
 
     attempt = scheduler.attempt(waiting, cluster(node("n1")))
 
-    assert attempt.may_reject == attempt.not_modelled == scheduler.not_modelled(waiting) == unknown
+    assert (
+        attempt.unmodelled_filters
+        == attempt.not_modelled
+        == scheduler.not_modelled(waiting)
+        == unknown
+    )
 
 
 def test_scheduler_name_shows_a_substituted_version() -> None:

@@ -37,7 +37,7 @@ def asking(cpu: str, name: str = "p", **more: Any) -> Any:
 def held_for(cpu: str) -> ClusterView:
     """n1 is held for a more important pod of this size."""
     other = asking(cpu, "other", priority=5, status={"nominatedNodeName": "n1"})
-    return EMPTY.with_waiting(EMPTY.view(other))
+    return EMPTY.with_pending_pod(EMPTY.view(other))
 
 
 CASES: dict[str, list[Step]] = {
@@ -70,15 +70,15 @@ CASES: dict[str, list[Step]] = {
 
 def essence(decision: Decision) -> object:
     """The nodes; where there are none, why."""
-    return decision.winners or (
-        decision.rejected_by,
-        dict(decision.causes),
+    return decision.best_nodes or (
+        decision.rejecting_plugins,
+        dict(decision.node_count_by_cause),
         decision.unknown_reason,
     )
 
 
 def remembered_and_fresh(scheduler: KubeScheduler, steps: list[Step]) -> tuple[list[object], ...]:
-    memory = scheduler.decisions()
+    memory = scheduler.new_decision_cache()
     remembered, fresh = [], []
     for item, at in steps:
         view: PodView = at.view(item)
@@ -148,10 +148,10 @@ def test_preemption_without_ties_finds_the_same_first_node_with_fewer_dry_runs()
         full, wanted = full_cluster(random), asking(random.choice("234"), priority=10)
         first = []
         for with_ties in tried:
-            decisions = KubeScheduler(RELEASE).decisions()
+            decisions = KubeScheduler(RELEASE).new_decision_cache()
             decisions.with_ties = with_ties
             found = decisions.decide(full.view(wanted), full).preemption
-            first.append(found and [found.candidates[name] for name in found.best[:1]])
+            first.append(found and [found.candidates[name] for name in found.best_nodes[:1]])
             tried[with_ties] += len(found.candidates) if found else 0
         assert first[0] == first[1], seed
     assert 0 < tried[False] < tried[True]
@@ -189,7 +189,7 @@ def changed_once(random: Random, at: ClusterView, name: str) -> ClusterView:
 def test_cached_decisions_equal_fresh_ones_for_pods_whose_filters_read_other_nodes() -> None:
     scheduler, kinds = KubeScheduler(RELEASE), Counter()
     for seed in range(30):
-        random, memory = Random(seed), scheduler.decisions()
+        random, memory = Random(seed), scheduler.new_decision_cache()
         at = cluster(
             *(node(f"n{n}", labels={"zone": f"z{n % 3}", "host": f"n{n}"}) for n in range(5))
         )
@@ -198,7 +198,7 @@ def test_cached_decisions_equal_fresh_ones_for_pods_whose_filters_read_other_nod
             status = msgspec.structs.replace(pods[0].pod.status, nominated_node_name=f"n{number}")
             metadata = msgspec.structs.replace(pods[0].pod.metadata, name=f"nominated-{number}")
             pods.append(at.view(Pod(metadata=metadata, spec=pods[0].pod.spec, status=status)))
-            at = at.with_waiting(pods[-1])
+            at = at.with_pending_pod(pods[-1])
         for step in range(30):
             at = changed_once(random, at, f"other-{step}")
             for view in pods:
@@ -206,7 +206,7 @@ def test_cached_decisions_equal_fresh_ones_for_pods_whose_filters_read_other_nod
                 fresh = decision_of(scheduler.attempt(view, at, every_rule=False))
                 victims = [d.preemption.candidates if d.preemption else {} for d in (cached, fresh)]
                 assert (essence(cached), victims[0]) == (essence(fresh), victims[1]), (seed, step)
-                kinds[bool(fresh.winners), bool(victims[1])] += 1
+                kinds[bool(fresh.best_nodes), bool(victims[1])] += 1
     assert len(kinds) == 3
     assert min(kinds.values()) > 300
 
@@ -218,9 +218,9 @@ def test_cached_decisions_equal_fresh_ones_while_many_pods_wait_for_victims(tmp_
         cached = decide(self, view, at)
         fresh = decision_of(self.scheduler.attempt(view, at, every_rule=False))
         assert essence(cached) == essence(fresh)
-        if view.is_nominated and not fresh.winners:
+        if view.is_nominated and not fresh.best_nodes:
             assert cached.preemption.eligible == fresh.preemption.eligible
-            assert cached.preemption.best[:1] == fresh.preemption.best[:1]
+            assert cached.preemption.best_nodes[:1] == fresh.preemption.best_nodes[:1]
             nominated.add(view.labels["app"])
         return cached
 
@@ -232,15 +232,17 @@ def test_cached_decisions_equal_fresh_ones_while_many_pods_wait_for_victims(tmp_
 
 
 def test_pods_for_a_spread_are_counted_again_only_if_their_namespace_changes(monkeypatch):
-    select, counted = ClusterView.select, []
-    monkeypatch.setattr(ClusterView, "select", lambda *args: counted.append(1) or select(*args))
+    select, counted = ClusterView.select_pods, []
+    monkeypatch.setattr(
+        ClusterView, "select_pods", lambda *args: counted.append(1) or select(*args)
+    )
     spread = {"topologyKey": "zone", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
     spec = {"topologySpreadConstraints": [{**spread, "labelSelector": {"matchLabels": {"a": "b"}}}]}
     scheduler, at = KubeScheduler(RELEASE), cluster(node("n1", labels={"zone": "z"}))
 
     for number, namespace in enumerate(["other", "other", "other", "default"]):
         at = at.with_objects([asking("1", f"placed-{number}", node="n1", namespace=namespace)])
-        scheduler.rules(at.view(asking("1", f"new-{number}", spec=spec)), at)
+        scheduler.prepare_rules(at.view(asking("1", f"new-{number}", spec=spec)), at)
 
     assert len(counted) == 2
 
@@ -249,7 +251,7 @@ def test_selected_pods_equal_those_of_a_fresh_view_after_changes() -> None:
     selector = from_labels({"app": "a"})
 
     def keys(view: ClusterView) -> dict[str, list[str]]:
-        found = view.select("default", selector)
+        found = view.select_pods("default", selector)
         return {name: [each.key for each in pods] for name, pods in found.items()}
 
     random, at = Random(0), cluster(*(node(f"n{n}") for n in range(5)))
@@ -262,11 +264,11 @@ def test_selected_pods_equal_those_of_a_fresh_view_after_changes() -> None:
 
 def test_pods_that_differ_only_in_their_preemption_policy_do_not_share_a_decision() -> None:
     full = cluster(node("n1"), asking("4", "low", node="n1"))
-    memory, found = KubeScheduler(RELEASE).decisions(), []
+    memory, found = KubeScheduler(RELEASE).new_decision_cache(), []
 
     for policy in ("PreemptLowerPriority", "Never"):
         wanted = asking("1", priority=5, spec={"preemptionPolicy": policy})
-        found.append(memory.decide(full.view(wanted), full).preemption.best)
+        found.append(memory.decide(full.view(wanted), full).preemption.best_nodes)
 
     assert found == [("n1",), ()]
 
@@ -282,8 +284,11 @@ def test_placing_gives_the_nodes_and_victims_of_a_full_attempt() -> None:
         whole = scheduler.attempt(view, full)
         quick, evicting = scheduler.place(view, full), scheduler.place(view, full, dry_runs=True)
 
-        assert (quick.winners, quick.feasible) == (whole.winners, whole.feasible), seed
+        assert (quick.best_nodes, quick.feasible_nodes) == (
+            whole.best_nodes,
+            whole.feasible_nodes,
+        ), seed
         if whole.preemption:
             assert evicting.preemption.candidates == whole.preemption.candidates, seed
-        found.add(bool(whole.winners))
+        found.add(bool(whole.best_nodes))
     assert found == {True, False}

@@ -28,7 +28,7 @@ def test_choice_among_equal_victims_is_reported_as_open_until_1_37() -> None:
     (candidate,) = dry_run(waiting, "2", "1", "4", "3", version="1.37").candidates.values()
 
     assert [victim.name for victim in candidate.victims] == ["d"]
-    assert [other.name for other in candidate.equivalent_pods] == ["a", "b", "c"]
+    assert [other.name for other in candidate.alternative_victims] == ["a", "b", "c"]
 
 
 def test_no_other_pod_can_take_the_place_of_one_that_holds_the_host_port() -> None:
@@ -40,7 +40,7 @@ def test_no_other_pod_can_take_the_place_of_one_that_holds_the_host_port() -> No
 
     (candidate,) = preemption.candidates.values()
     assert [victim.name for victim in candidate.victims] == ["a"]
-    assert candidate.equivalent_pods == ()
+    assert candidate.alternative_victims == ()
 
 
 def test_victim_with_the_last_uid_is_chosen_from_1_38() -> None:
@@ -49,7 +49,7 @@ def test_victim_with_the_last_uid_is_chosen_from_1_38() -> None:
     (candidate,) = dry_run(waiting, "2", "1", "4", "3", version="1.38").candidates.values()
 
     assert [victim.name for victim in candidate.victims] == ["c"]
-    assert candidate.equivalent_pods == ()
+    assert candidate.alternative_victims == ()
 
 
 def test_no_node_is_nominated_if_an_unchecked_rule_may_reject_the_pod() -> None:
@@ -66,7 +66,7 @@ def test_no_node_is_nominated_if_an_unchecked_rule_may_reject_the_pod() -> None:
 
     preemption = attempt.preemption
     assert preemption is not None
-    assert (preemption.best, preemption.nominated) == (("n1",), ())
+    assert (preemption.best_nodes, preemption.nominatable_nodes) == (("n1",), ())
     assert preemption.unknown_reason == (
         "whether pods are evicted depends on Coscheduling, not checked here"
     )

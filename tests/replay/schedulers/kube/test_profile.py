@@ -23,7 +23,7 @@ def names(plugins: Any) -> list[str]:
 
 
 def weights(built: Profile) -> dict[str, int]:
-    return {plugin.name: weight for plugin, weight in built.score}
+    return {plugin.name: weight for plugin, weight in built.weighted_score_plugins}
 
 
 FILTERS_134 = [
@@ -54,7 +54,7 @@ DEFAULT_FILTERS = {
 def test_default_filters_run_in_upstreams_order(minor: int, expected: list[str]) -> None:
     built = build_profile(ProfileSpec(), Release(minor))
 
-    assert names(built.filter) == expected
+    assert names(built.filter_plugins) == expected
 
 
 def test_default_weights_are_upstreams() -> None:
@@ -79,22 +79,22 @@ def test_binder_and_queue_sort_are_named_but_have_no_verdict() -> None:
 
 
 def test_a_star_clears_an_extension_point() -> None:
-    assert profile(score={"disabled": [{"name": "*"}]}).score == ()
-    assert profile(multiPoint={"disabled": [{"name": "*"}]}).filter == ()
+    assert profile(score={"disabled": [{"name": "*"}]}).weighted_score_plugins == ()
+    assert profile(multiPoint={"disabled": [{"name": "*"}]}).filter_plugins == ()
 
 
 def test_a_plugin_named_in_its_own_point_runs_before_the_multi_point_ones() -> None:
     built = profile(filter={"enabled": [{"name": "NodeResourcesFit"}]})
 
-    assert names(built.filter)[:2] == ["NodeResourcesFit", "NodeUnschedulable"]
-    assert names(built.filter).count("NodeResourcesFit") == 1
+    assert names(built.filter_plugins)[:2] == ["NodeResourcesFit", "NodeUnschedulable"]
+    assert names(built.filter_plugins).count("NodeResourcesFit") == 1
 
 
 def test_a_plugin_taken_out_and_put_back_runs_last() -> None:
     fit = [{"name": "NodeResourcesFit"}]
     built = profile(filter={"disabled": fit, "enabled": fit})
 
-    assert names(built.filter)[-1] == "NodeResourcesFit"
+    assert names(built.filter_plugins)[-1] == "NodeResourcesFit"
 
 
 def test_a_weight_in_the_score_point_beats_the_multi_point_one() -> None:
@@ -109,7 +109,7 @@ def test_a_weight_in_the_score_point_beats_the_multi_point_one() -> None:
 def test_a_multi_point_plugin_keeps_its_place_and_takes_the_new_weight() -> None:
     built = profile(multiPoint={"enabled": [{"name": "NodeAffinity"}]})
 
-    assert names(built.filter) == FILTERS_134
+    assert names(built.filter_plugins) == FILTERS_134
     assert weights(built)["NodeAffinity"] == 1
 
 

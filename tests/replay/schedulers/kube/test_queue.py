@@ -68,7 +68,7 @@ def test_a_failed_pod_stays_until_an_event_wakes_it() -> None:
     _failed(queue, _view("a"), 0)
 
     assert _popped(queue, 100) == []
-    assert [view.name for view in queue.move(_freed(), 100)] == ["a"]
+    assert [view.name for view in queue.requeue_for_event(_freed(), 100)] == ["a"]
     assert _popped(queue, 100) == ["a"]
 
 
@@ -79,7 +79,7 @@ def test_an_event_that_no_rejecting_plugin_registers_wakes_nobody() -> None:
     (entry,) = queue.pop(0)
     queue.fail(entry, view, frozenset({"NodeAffinity", "TaintToleration"}), 0)
 
-    assert queue.move(_freed(), 100) == ()
+    assert queue.requeue_for_event(_freed(), 100) == ()
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_since_1_33_an_idle_scheduler_does_not_wait_for_the_back_off(
 ) -> None:
     queue = _queue(version)
     _failed(queue, _view("a"), 100)
-    queue.move(_freed(), 100)
+    queue.requeue_for_event(_freed(), 100)
 
     assert _popped(queue, 100) == tried
 
@@ -112,7 +112,7 @@ def test_since_1_33_an_idle_scheduler_does_not_wait_for_the_back_off(
 def test_an_active_pod_goes_before_one_that_backs_off_whatever_the_priorities() -> None:
     queue = _queue()
     _failed(queue, _view("vip", 1000), 100)
-    queue.move(_freed(), 100)
+    queue.requeue_for_event(_freed(), 100)
     queue.add(_view("low"), 100)
 
     assert _popped(queue, 100) == ["low", "vip"]
@@ -121,7 +121,7 @@ def test_an_active_pod_goes_before_one_that_backs_off_whatever_the_priorities() 
 def test_without_the_early_pop_a_pod_is_tried_when_its_back_off_is_over() -> None:
     queue = _queue("1.32")
     _failed(queue, _view("a"), 100)
-    queue.move(_freed(), 100)
+    queue.requeue_for_event(_freed(), 100)
 
     assert queue.next_backoff_end() == 102
     assert _popped(queue, 102) == ["a"]

@@ -51,11 +51,11 @@ def test_an_invalid_preference_fails_on_each_feasible_node(
     failed = attempt(pending, node("a"), node("b"), node("c", unschedulable=True))
 
     assert (failed.error, failed.message) == (error, f"[{error}, {error}]")
-    assert (failed.winners, failed.feasible, failed.preemption) == ((), (), None)
+    assert (failed.best_nodes, failed.feasible_nodes, failed.preemption) == ((), (), None)
 
 
 def test_a_single_feasible_node_is_not_scored() -> None:
-    assert attempt(pod(spec={"affinity": preference("Gt", "abc")}), node("a")).winners == ("a",)
+    assert attempt(pod(spec={"affinity": preference("Gt", "abc")}), node("a")).best_nodes == ("a",)
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,7 @@ def test_resources_managed_by_an_extender_can_be_ignored(predicates: object) -> 
         "extenders": [{"urlPrefix": "http://x", "managedResources": managed}],
     }
 
-    assert attempt(pod(requests={"example.com/a": "1"}), node("a"), **policy).winners == ("a",)
+    assert attempt(pod(requests={"example.com/a": "1"}), node("a"), **policy).best_nodes == ("a",)
     assert attempt(pod(requests={"example.com/b": "1"}), node("a"), **policy).message == (
         "0/1 nodes are available: 1 Insufficient example.com/b."
     )

@@ -113,7 +113,7 @@ def test_extender_fields_are_case_insensitive() -> None:
 
     assert parsed.always_check_all_predicates
     assert parsed.extenders == (
-        Extender("http://x", filters=True, ignored_resources=("example.com/a",)),
+        Extender("http://x", filters_nodes=True, ignored_resources=("example.com/a",)),
     )
 
 

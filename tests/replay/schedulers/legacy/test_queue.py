@@ -48,7 +48,7 @@ def test_pods_are_popped_by_priority_then_by_waiting_time() -> None:
 def test_times_have_whole_seconds() -> None:
     queue = LegacyQueue()
     _failed(queue, pod_view("a"), Fraction(59, 10))
-    queue.move(PodEvent(PodChangeKind.DELETED, pod_view("gone", node="n1")), 6)
+    queue.requeue_for_event(PodEvent(PodChangeKind.DELETED, pod_view("gone", node="n1")), 6)
 
     (entry,) = queue.pop(6)
     assert entry.timestamp == 5
@@ -60,7 +60,9 @@ def test_a_deletion_wakes_every_pod_whatever_rejected_it_and_at_once() -> None:
         _failed(queue, pod_view(name), 100)
 
     assert _popped(queue, 100) == []
-    woken = queue.move(PodEvent(PodChangeKind.DELETED, pod_view("gone", node="n1")), 100)
+    woken = queue.requeue_for_event(
+        PodEvent(PodChangeKind.DELETED, pod_view("gone", node="n1")), 100
+    )
     assert [view.name for view in woken] == ["a", "b"]
     assert _popped(queue, 100) == ["a", "b"]
 
@@ -81,7 +83,9 @@ def test_added_pod_requeues_the_pods_with_affinity_to_it(
     _failed(queue, pod_view("other"), 0)
     neighbour = pod_view("n", namespace=namespace, labels={"app": app}, node="n1")
 
-    assert [view.name for view in queue.move(PodEvent(PodChangeKind.ADDED, neighbour), 1)] == woken
+    assert [
+        view.name for view in queue.requeue_for_event(PodEvent(PodChangeKind.ADDED, neighbour), 1)
+    ] == woken
 
 
 def test_after_a_minute_a_pod_is_tried_without_an_event() -> None:

@@ -39,10 +39,10 @@ CASES = {
 @pytest.mark.parametrize(("objects", "configuration", "name"), CASES.values(), ids=CASES)
 def test_unmodelled_feature_is_named(objects: list[Object], configuration: str, name: str) -> None:
     scheduler = VolcanoScheduler(parse_text(configuration))
-    batch = scheduler.batch(cluster_of([node("n1"), queue("q"), *objects]))
+    batch = scheduler.run_batch_session(cluster_of([node("n1"), queue("q"), *objects]))
 
     assert batch.not_modelled == (name,)
-    assert batch.may_refuse == (name,)
+    assert batch.unmodelled_blocking_features == (name,)
 
 
 def test_pods_that_a_gang_action_may_evict_are_not_called_safe() -> None:

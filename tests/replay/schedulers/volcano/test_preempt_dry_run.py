@@ -37,7 +37,7 @@ def evicted(needs: list[str], *objects: Object) -> list[str]:
     group, *members = gang("urgent", *needs, priority=1000)
     group["spec"]["priorityClassName"] = "urgent"
     cluster = cluster_of([queue("q"), URGENT_CLASS, group, *members, *objects])
-    batch = VolcanoScheduler(parse_text(CONFIGURATION)).batch(cluster)
+    batch = VolcanoScheduler(parse_text(CONFIGURATION)).run_batch_session(cluster)
     return sorted(eviction.pod.removeprefix("ml/") for eviction in batch.evictions)
 
 

@@ -12,7 +12,7 @@ TWO_GANGS = [queue("q"), *gang("one", "1"), *gang("two", "1")]
 
 def test_session_reports_its_progress() -> None:
     told: list[tuple[str, int, int]] = []
-    VolcanoScheduler(VolcanoConfiguration()).batch(
+    VolcanoScheduler(VolcanoConfiguration()).run_batch_session(
         cluster_of([node("n1"), *TWO_GANGS]), lambda *progress: told.append(progress)
     )
 
@@ -23,5 +23,7 @@ def test_session_reports_its_progress() -> None:
 def test_choice_among_equal_nodes_is_marked_as_random() -> None:
     scheduler = VolcanoScheduler(VolcanoConfiguration())
 
-    assert scheduler.batch(cluster_of([node("n1"), node("n2"), *TWO_GANGS])).by_chance
-    assert not scheduler.batch(cluster_of([node("n1"), *TWO_GANGS])).by_chance
+    assert scheduler.run_batch_session(
+        cluster_of([node("n1"), node("n2"), *TWO_GANGS])
+    ).depends_on_chance
+    assert not scheduler.run_batch_session(cluster_of([node("n1"), *TWO_GANGS])).depends_on_chance

@@ -127,12 +127,12 @@ def restart_scheduler_step(evidence: Evidence, missed_objects: str) -> ManualSte
         if is_managed:
             return ManualStep(
                 f"Ask your provider whether the scheduler has missed a change of {missed_objects}",
-                result="the provider restarts it, which nobody else can",
+                expected_result="the provider restarts it, which nobody else can",
             ).with_check(checks.scheduler_lease())
         notes.append(ASK_PROVIDER)
 
     result = f"it reads all {missed_objects} again"
-    step = ManualStep("Restart the leading scheduler", tuple(notes), result=result)
+    step = ManualStep("Restart the leading scheduler", tuple(notes), expected_result=result)
     if scheduler and scheduler.metadata.controller and not is_static_pod:
         pod_keys = (scheduler.key,)
         step = replace(step, command=delete_command(pod_keys), deleted_pods=pod_keys)
@@ -155,9 +155,9 @@ def scheduler_disagrees_steps(
         yield _check_scheduler_step(evidence)
         if lost_api_server(evidence.pod):
             action = "Restart the scheduler, if the API server is healthy and the pod stays Pending"
-            yield ManualStep(action, (NO_LEADER_WARNING,), result="it connects again").with_check(
-                checks.get("--raw=/readyz", look_for="ok, from the API server")
-            )
+            yield ManualStep(
+                action, (NO_LEADER_WARNING,), expected_result="it connects again"
+            ).with_check(checks.get("--raw=/readyz", look_for="ok, from the API server"))
         return
     if may_lack_blocking_pods(evidence):
         # The scheduler's reasons are about pods that kschedx has not read.
@@ -169,8 +169,8 @@ def scheduler_disagrees_steps(
         yield recreate_step(evidence, result=_TRIED_ANEW)
     yield ManualStep(
         "Pass the scheduler's own settings with --scheduler-config, if the pod stays Pending",
-        result="kschedx replays them, which may explain the difference",
-        changes=False,
+        expected_result="kschedx replays them, which may explain the difference",
+        makes_change=False,
     ).with_check(
         checks.columns(
             "pods",
@@ -202,14 +202,14 @@ def scheduler_silent_steps(diagnosis: SchedulerSilent, evidence: Evidence) -> It
         yield recreate_step(evidence, result=_TRIED_ANEW)
         yield restart_scheduler_step(evidence, "pods")
     elif diagnosis.handles_newer_pods:
-        if not evidence.snapshot.read(Event, evidence.pod.namespace):
+        if not evidence.snapshot.was_read(Event, evidence.pod.namespace):
             yield events_step(evidence)
         yield _check_scheduler_step(evidence)
 
 
 def _check_scheduler_step(evidence: Evidence) -> ManualStep:
     """Return the advice to check that the pod's scheduler runs, or to read its log."""
-    return check_component_step(evidence.actor(scheduler_need(evidence)))
+    return check_component_step(evidence.find_actor(scheduler_need(evidence)))
 
 
 # The fixes for a pod about which the replay cannot decide.
@@ -221,8 +221,8 @@ def kinds_not_read_steps(diagnosis: KindsNotRead, evidence: Evidence) -> Iterato
         names = join_few_names(diagnosis.kinds)
         yield ManualStep(
             f"Ask for the right to list {names} objects, if you lack it",
-            result="kschedx can check the pod",
-            changes=False,
+            expected_result="kschedx can check the pod",
+            makes_change=False,
         ).with_check(Check(kubectl("auth", "can-i", "--list"), "the verb list for these kinds"))
     elif resources := resources_to_save(diagnosis.kinds):
         yield saving_step(
@@ -266,11 +266,11 @@ def gated_steps(diagnosis: Gated, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep(
             f"Name a queue of namespace {pod.namespace} in the label {queue_label} of "
             f"{evidence.workload_of(pod)}",
-            confirm=kubectl("get", gate.queue_resource, "-n", pod.namespace),
-            result=f"{gate.holder} can admit it",
+            confirm_command=kubectl("get", gate.queue_resource, "-n", pod.namespace),
+            expected_result=f"{gate.controller_name} can admit it",
             remedy=RemedyKind.CORRECT_VALUE,
             look_for="QUEUE: one of these",
-            looks_up="QUEUE",
+            looked_up_placeholder="QUEUE",
             # A pod without a controller is labelled directly. Otherwise its template has to change.
             command=NO_COMMAND if pod.metadata.controller else command,
             diff=diff if pod.metadata.controller else None,
@@ -278,10 +278,14 @@ def gated_steps(diagnosis: Gated, evidence: Evidence) -> Iterator[ManualStep]:
     elif gate is not None and gate.objects:  # the resource whose status says what it waits for
         command = kubectl("describe", gate.objects, "-n", pod.namespace)
         yield reading_step(
-            f"Read what {gate.holder} waits for", command, look_for="conditions and events"
+            f"Read what {gate.controller_name} waits for", command, look_for="conditions and events"
         )
     else:
-        holder = gate.holder if gate else f"the controller of {join_few_names(diagnosis.holders)}"
+        holder = (
+            gate.controller_name
+            if gate
+            else f"the controller of {join_few_names(diagnosis.holders)}"
+        )
         yield find_pods_step(f"Check that {holder} runs, and read its log")
 
 
@@ -295,7 +299,9 @@ class GangIncompleteProposer(Proposer):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         gang = self.diagnosis
         namespace = evidence.pod.namespace
-        make_step = partial(ManualStep, result="the scheduler tries the gang, which may not fit")
+        make_step = partial(
+            ManualStep, expected_result="the scheduler tries the gang, which may not fit"
+        )
         pod_groups = "podgroups.scheduling.k8s.io", "-n", namespace
         if not gang.min_count:  # the group does not exist
             action = f"Create {gang.group} in namespace {namespace}"
@@ -306,7 +312,7 @@ class GangIncompleteProposer(Proposer):
         missing_pods = format_count(gang.min_count - gang.pod_count, "more pod")
         yield make_step(
             f"Create {missing_pods} in the group, or find out why its controller does not",
-            confirm=kubectl("get", "events", "-n", namespace),
+            confirm_command=kubectl("get", "events", "-n", namespace),
             remedy=RemedyKind.CREATE_MISSING,
             look_for="FailedCreate",
         )
@@ -325,10 +331,14 @@ def gang_not_checked_steps(diagnosis: GangNotChecked, evidence: Evidence) -> Ite
     The pod fits on its own, and kschedx does not check whether all pods of the gang fit at once.
     """
     gang = gang_of(evidence.pod, evidence.snapshot)
-    if gang is not None and diagnosis.min_count and (gang.condition or quoted_reason(evidence.pod)):
+    if (
+        gang is not None
+        and diagnosis.min_count
+        and (gang.unschedulable_message or quoted_reason(evidence.pod))
+    ):
         action = f"Make room for {diagnosis.min_count} such pods at the same time"
         yield ManualStep(
-            action, result="the gang can start", remedy=RemedyKind.ADD_MACHINES
+            action, expected_result="the gang can start", remedy=RemedyKind.ADD_MACHINES
         ).with_check(Check(kubectl("describe", "nodes"), "the room under Allocated resources"))
 
 
@@ -361,7 +371,9 @@ def _stay_on_fargate_step(diagnosis: FargateRefuses, evidence: Evidence) -> Manu
     in_template = any(restriction.in_template for restriction in restrictions)
     notes = tuple(Row(Label.NOTE, f"also {remedy}") for remedy in further_remedies)
     result = "the pod can stay on Fargate"
-    step = ManualStep(capitalized(action), notes, result=result, in_template=in_template)
+    step = ManualStep(
+        capitalized(action), notes, expected_result=result, changes_template=in_template
+    )
     if codes == ("other",):  # kschedx does not know Fargate's objection
         step = reading_step(step.action, NO_COMMAND, NO_FIX)
     if codes == ("size",) and (max_amounts := _exceeded_fargate_limits(evidence)):
@@ -407,11 +419,11 @@ def _ec2_step(evidence: Evidence) -> ManualStep:
     action += f", with labels that no Fargate profile matches in namespace {evidence.pod.namespace}"
     notes = []
     # Normally a webhook of EKS sets the schedulerName. Otherwise the manifest may name it.
-    if FARGATE_SCHEDULER not in (rule.value for rule in evidence.template_differences.added):
+    if FARGATE_SCHEDULER not in (rule.value for rule in evidence.template_differences.added_rules):
         notes.append(Row(Label.NOTE, f"its manifest must not name {FARGATE_SCHEDULER}"))
     result = f"kube-scheduler tries the pod{' once it is recreated' if evidence.pod_exists else ''}"
     check = checks.pod_labels(evidence.pod.namespace, "the label that names the Fargate profile")
-    step = ManualStep(action, tuple(notes), result=result, remedy=RemedyKind.NEW_POOL)
+    step = ManualStep(action, tuple(notes), expected_result=result, remedy=RemedyKind.NEW_POOL)
     step = step.with_check(check)
     return step if has_ec2 else with_first_node_group(step, evidence.cluster)
 
@@ -422,10 +434,12 @@ def other_scheduler_steps(diagnosis: OtherScheduler, evidence: Evidence) -> Iter
     if not pod.metadata.uid:
         return  # the pod was never created, so its scheduler has not seen it
     events = events_of(evidence.snapshot, pod)
-    if any(event.phrase(Meaning.REPLICAS_ON_ALL_NODES) for event in events):
+    if any(event.find_phrase(Meaning.REPLICAS_ON_ALL_NODES) for event in events):
         result = "each replica has a node of its own"
         yield ManualStep(
-            "Add a node, or run fewer replicas", result=result, remedy=RemedyKind.ADD_MACHINES
+            "Add a node, or run fewer replicas",
+            expected_result=result,
+            remedy=RemedyKind.ADD_MACHINES,
         ).with_check(
             checks.get(
                 "pods", "-n", pod.namespace, "-o", "wide", look_for="the nodes of the replicas"
@@ -437,8 +451,8 @@ def other_scheduler_steps(diagnosis: OtherScheduler, evidence: Evidence) -> Iter
         yield ManualStep(
             f"Find out whether {older_in_queue[0]} can ever start",
             (Row(Label.ASK, "its owner to shrink or remove it, if it cannot"),),
-            result="it no longer holds up the queue",
-            changes=False,
+            expected_result="it no longer holds up the queue",
+            makes_change=False,
         ).with_check(
             checks.get(
                 "pods",
@@ -473,7 +487,9 @@ class UnknownSchedulerProposer(Proposer):
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         """Also propose the default scheduler, if it would place the pod and no other is meant."""
         diagnosis = self.diagnosis
-        would_fit = evidence.if_tried is not None and evidence.if_tried.attempt.winners
+        would_fit = (
+            evidence.evidence_if_tried is not None and evidence.evidence_if_tried.attempt.best_nodes
+        )
         yield from super().edits(evidence)
         if would_fit and not (diagnosis.similar or diagnosis.in_use):
             yield (UseDefaultScheduler("schedulerName", diagnosis.scheduler_name, DEFAULT_NAME),)

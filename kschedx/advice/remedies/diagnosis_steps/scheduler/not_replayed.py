@@ -95,15 +95,17 @@ def nodes_not_read_steps(diagnosis: NodesNotRead, evidence: Evidence) -> Iterato
     look_for = "the nodes that take your pods, and pods that can go"
     list_pods = checks.get("pods", "-n", evidence.pod.namespace, "-o", "wide", look_for=look_for)
     for step in steps:
-        is_namespaced = "-n" in step.confirm.arguments
+        is_namespaced = "-n" in step.confirm_command.arguments
         yield step if is_namespaced else step.with_check(list_pods)
 
 
 def fields_not_read_steps(diagnosis: FieldsNotRead, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the untested advice, and how to save the objects with the fields that are missing."""
     yield from _untested_steps(diagnosis, evidence)
-    if evidence.gap is not None:
-        resources = evidence.gap.resources or needed_resources(evidence.pod, evidence.snapshot)
+    if evidence.input_gap is not None:
+        resources = evidence.input_gap.resources or needed_resources(
+            evidence.pod, evidence.snapshot
+        )
         yield save_objects_step(evidence.snapshot, resources)
 
 
@@ -143,23 +145,27 @@ def steps_for_shown_state(state: ShownState, evidence: Evidence) -> Iterator[Man
             check = checks.node_state(node) if is_excerpt else checks.kubelet_log(node)
             yield ManualStep(
                 f"Check the kubelet, the container runtime and the network plugin of {node}",
-                result="once it is repaired, the node becomes Ready",
-                changes=False,
+                expected_result="once it is repaired, the node becomes Ready",
+                makes_change=False,
             ).with_check(check)
         case StateKind.NODE_TAINTED:
             yield ManualStep(
                 advice_for_taint(state.name, node),
-                result=f"the pod may use {node}",
-                changes=False,
+                expected_result=f"the pod may use {node}",
+                makes_change=False,
                 remedy=RemedyKind.OPEN_NODE,
             ).with_check(checks.node_pods(node, "the workloads that it is kept for"))
         case StateKind.REPLICA_ON_EVERY_NODE:
-            step = replace(reading_step(ANTI_AFFINITY_ADVICE), result="the pod may then get a node")
+            step = replace(
+                reading_step(ANTI_AFFINITY_ADVICE), expected_result="the pod may then get a node"
+            )
             yield step.with_check(checks.get("nodes", look_for="a node that has joined since"))
         case StateKind.NODES_IN_VAIN | StateKind.NODE_ANNOUNCED | StateKind.NO_NODE_ADDED:
             yield from _autoscaler_steps(state, evidence)
         case StateKind.NO_NETWORK_PLUGIN:
-            step = replace(reading_step(INSTALL_NETWORK), result="the nodes can become Ready")
+            step = replace(
+                reading_step(INSTALL_NETWORK), expected_result="the nodes can become Ready"
+            )
             yield step.with_check(
                 checks.get("nodes", "-o", "yaml", look_for="NetworkPluginNotReady")
             )
@@ -187,7 +193,7 @@ def _autoscaler_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualS
         yield reading_step(action, command, look_for=f"the {group}s, and their errors")
     for reason in state.autoscaler_reasons[:_MAX_AUTOSCALER_STEPS]:
         step = reading_step(reason.action, command, look_for=reason.look_for)
-        yield replace(step, result=f"{autoscaler} may then add a node")
+        yield replace(step, expected_result=f"{autoscaler} may then add a node")
 
 
 def _show_field_command(evidence: Evidence, path: str) -> CommandLine:
@@ -210,7 +216,7 @@ def _claim_steps(
             )
         case StateKind.NO_CLASS:
             action = "Mark a StorageClass as the default, or name one in the claim"
-            if snapshot.read(StorageClass) and not snapshot.all(StorageClass):
+            if snapshot.was_read(StorageClass) and not snapshot.all(StorageClass):
                 action = "Install a storage provisioner, and mark its StorageClass as the default"
             class_step = _class_step(action, snapshot)
             volume_steps = list(_volume_steps(claim, evidence))
@@ -233,10 +239,10 @@ def _claim_steps(
 
 def _class_step(action: str, snapshot: Snapshot) -> ManualStep:
     """Return advice on StorageClasses, with a command that lists them unless the input has them."""
-    has_classes = snapshot.all(StorageClass) or snapshot.read(StorageClass)
+    has_classes = snapshot.all(StorageClass) or snapshot.was_read(StorageClass)
     command = NO_COMMAND if has_classes else kubectl("get", "sc")
     step = reading_step(action, command, look_for="the classes that exist, and the default")
-    return replace(step, result=CLAIM_GETS_VOLUME)
+    return replace(step, expected_result=CLAIM_GETS_VOLUME)
 
 
 def _volume_steps(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[ManualStep]:
@@ -263,8 +269,8 @@ def _volume_steps(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[
             yield replace(
                 reuse_released_volume_step(volume),
                 command=NO_COMMAND,
-                changes=False,
+                makes_change=False,
                 remedy=RemedyKind.CORRECT_VALUE,
             )
             break
-    yield replace(create_volume_step(claim), changes=False, remedy=RemedyKind.CREATE_MISSING)
+    yield replace(create_volume_step(claim), makes_change=False, remedy=RemedyKind.CREATE_MISSING)

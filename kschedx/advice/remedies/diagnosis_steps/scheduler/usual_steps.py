@@ -56,9 +56,9 @@ def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
     if recorded is None:
         return
     spec = evidence.pod.spec
-    selector_matches_a_node = spec.node_selector and evidence.target_pools.access.selected
+    selector_matches_a_node = spec.node_selector and evidence.target_pools.node_access.selected
     # The rank MEANT_FOR_POD marks a reason, such as too little cpu, on the pod's own nodes.
-    has_own_pool = (spec.node_selector or spec.required_nodes) and any(
+    has_own_pool = (spec.node_selector or spec.required_node_affinity) and any(
         recorded.rank(reason) == MEANT_FOR_POD for reason in recorded.reasons
     )
 
@@ -96,7 +96,7 @@ def _stop_old_pod_step(evidence: Evidence) -> ManualStep:
         Row(Label.HARM, "nothing serves that node's port until the new pod is Ready"),
         look_for="a RollingUpdateStrategy that lets no pod be unavailable",
     )
-    return replace(step, result="the pod may then get the old pod's node")
+    return replace(step, expected_result="the pod may then get the old pod's node")
 
 
 def _may_be_daemon_pod(reason: str, recorded: RecordedMessage, evidence: Evidence) -> bool:
@@ -164,7 +164,9 @@ def _step_for_reason(
         step = replace(step, diff=toleration_diff(evidence, taint_key))
     elif not usual.only_reads and evidence.attempt.pod.spec_requests.get(resource):
         step = with_lower_requests(step, {resource: None}, evidence)  # how much fits is unknown
-    return step if usual.only_reads else replace(step, result="the pod may then get a node")
+    return (
+        step if usual.only_reads else replace(step, expected_result="the pod may then get a node")
+    )
 
 
 def _check_command(arguments: list[str], evidence: Evidence) -> CommandLine:
@@ -191,11 +193,11 @@ def save_objects_step(snapshot: Snapshot, resources: str = "nodes,pods") -> Manu
     The command also lists each built-in kind of which the input has an incomplete object.
     """
     requested = resources.split(",")
-    incomplete_types = {object_type for object_type, _ in snapshot.unknown}
+    incomplete_types = {object_type for object_type, _ in snapshot.unknown_fields}
     to_save = list(requested)
     for kind in ALL:
-        if kind.type_if_loaded in incomplete_types and not kind.custom:
-            names = (*kind.short, kind.plural)
+        if kind.type_if_loaded in incomplete_types and not kind.is_custom:
+            names = (*kind.short_names, kind.plural)
             if set(names).isdisjoint(requested):
                 to_save.append(names[0])
     action = (

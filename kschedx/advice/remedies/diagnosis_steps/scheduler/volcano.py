@@ -31,7 +31,10 @@ def gang_waits_steps(diagnosis: GangWaits, evidence: Evidence) -> Iterator[Manua
         action = f"Create PodGroup {diagnosis.group}, or correct its name in the pod"
         diff = new_object_diff("PodGroup", diagnosis.group, {"minMember": "NUMBER_OF_PODS"})
         yield ManualStep(
-            action, result="Volcano tries the pod", remedy=RemedyKind.CREATE_MISSING, diff=diff
+            action,
+            expected_result="Volcano tries the pod",
+            remedy=RemedyKind.CREATE_MISSING,
+            diff=diff,
         ).with_check(
             checks.get(
                 "podgroups.scheduling.volcano.sh",
@@ -62,9 +65,9 @@ def gang_step(group: GroupExplanation) -> ManualStep | None:
                 Row(Label.ASK, f"the owner of {inflect(len(group.evicted), 'that pod', 'them')}"),
             ),
             delete_command(group.evicted),
-            until="until the owner has agreed",
+            until_clause="until the owner has agreed",
             deleted_pods=group.evicted,
-            result="the gang gets that room",
+            expected_result="the gang gets that room",
             remedy=RemedyKind.STOP_OTHER,
         ).with_check(
             Check(

@@ -56,7 +56,7 @@ class ClaimProposer(Proposer):
     def describe_claim_command(self) -> CommandLine:
         """The command that shows the claim with its events."""
         namespace = self.diagnosis.claim.partition("/")[0]
-        return kubectl("describe", "pvc", self.diagnosis.name, "-n", namespace)
+        return kubectl("describe", "pvc", self.diagnosis.claim_name, "-n", namespace)
 
     def claim_events_step(self, action: str) -> ManualStep:
         """Return advice that changes nothing, with the command that shows the claim's events."""
@@ -72,7 +72,9 @@ def change_class_step(
     edit = ProvideClaim.of(claim, storage_class, evidence.cluster)
     # A claim's class is immutable, so a claim that already has one must be recreated.
     notes = (NO_DATA_YET,) if edit.former_class else ()
-    step = ManualStep(action, notes, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING)
+    step = ManualStep(
+        action, notes, expected_result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING
+    )
     if evidence.pod_exists:
         at_source = where_claim_is_defined(edit, evidence.pod)
         if at_source is not edit:  # `action` speaks of the claim, which cannot be changed
@@ -95,10 +97,10 @@ def empty_claim_step(claim: str, evidence: Evidence, *notes: Row) -> ManualStep:
     next_action = "then the pod" if is_recreated else "create it again"
     harm = Row(Label.HARM, "its data is lost, unless a backup or another replica has it")
     return ManualStep(
-        f"Delete the claim {evidence.name(claim)} and {next_action}, as a last resort",
+        f"Delete the claim {evidence.relative_name(claim)} and {next_action}, as a last resort",
         (harm, _replicas_row(evidence), *notes),
         loses_data=True,
-        result="the pod gets a new, empty volume",
+        expected_result="the pod gets a new, empty volume",
         remedy=RemedyKind.LOSE_DATA,
     ).with_check(checks.backups(evidence.pod.namespace))
 

@@ -72,9 +72,9 @@ def install_driver_step(
     snapshot = evidence.snapshot
     step = ManualStep(
         f"Install the driver {driver}, if the cluster lacks it",
-        confirm=confirm,
+        confirm_command=confirm,
         look_for="an event that says what the claim waits for",
-        result=CLAIM_GETS_VOLUME,
+        expected_result=CLAIM_GETS_VOLUME,
     )
     if not confirm:
         step = step.with_check(checks.storage_drivers("that driver"))
@@ -97,7 +97,7 @@ def install_driver_step(
     managed_nodes = (view.node for view in nodes if view.labels.keys() & MANAGED_LABELS)
     if cloud is not None and cloud in map(cloud_of, managed_nodes):
         return with_cloud_commands(step, cloud, (add_on_command,), evidence.cluster)
-    hint = known_actor(NeedKind.VOLUME, driver).check
+    hint = known_actor(NeedKind.VOLUME, driver).check_advice
     return replace(step, notes=(Row(Label.NOTE, hint),)) if hint else step
 
 
@@ -166,7 +166,7 @@ class ProvisioningFailedProposer(ClaimProposer):
         if zone := zone_without_node(failure, evidence):
             diff = _zone_diff(storage_class_name(claim), zone, evidence)
         kind = _PROVISIONING_KINDS.get(meaning, RemedyKind.REPAIR_COMPONENT)
-        yield replace(step, notes=notes, result=CLAIM_GETS_VOLUME, diff=diff, remedy=kind)
+        yield replace(step, notes=notes, expected_result=CLAIM_GETS_VOLUME, diff=diff, remedy=kind)
 
 
 def _zone_diff(class_name: str, empty_zone: str, evidence: Evidence) -> Diff:
@@ -181,7 +181,7 @@ def _zone_diff(class_name: str, empty_zone: str, evidence: Evidence) -> Diff:
         path = "allowedTopologies[*].matchLabelExpressions[*].values"
         return field_diff(heading, path, [empty_zone], [new_zone])
     # Without allowedTopologies, the zone is in the parameter "zones" or "zone".
-    manifest = (storage_class and evidence.snapshot.original(storage_class)) or {}
+    manifest = (storage_class and evidence.snapshot.original_document(storage_class)) or {}
     key = "zones" if value_at(manifest, "parameters.zones") == empty_zone else "zone"
     return field_diff(heading, f"parameters.{key}", empty_zone, new_zone)
 
@@ -223,6 +223,6 @@ class VolumeNotCreatedProposer(ClaimProposer):
         action = (
             f"Check that the controller of {self.diagnosis.driver} runs, and read its log{proviso}"
         )
-        has_events = evidence.snapshot.read(Event, evidence.pod.namespace)
+        has_events = evidence.snapshot.was_read(Event, evidence.pod.namespace)
         # If kschedx has not read the claim's events, they may still explain the delay.
         yield check_provisioner_step(action) if has_events else self.claim_events_step(action)

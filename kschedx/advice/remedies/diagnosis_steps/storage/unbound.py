@@ -106,20 +106,28 @@ class ClassProposer(ClaimProposer):
         """
         pod = evidence.pod
         cluster = evidence.cluster
-        if evidence.planned or pod.key in evidence.snapshot.all(Pod):
+        if evidence.is_from_unapplied_manifest or pod.key in evidence.snapshot.all(Pod):
             return
         for edit, *_ in self.edits(evidence):
             action = capitalized(edit.describe(FixScope(cluster, pod.namespace, pod)))
             command = edit.step(pod, cluster).command
             yield ManualStep(
-                action, (), command, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CORRECT_VALUE
+                action,
+                (),
+                command,
+                expected_result=CLAIM_GETS_VOLUME,
+                remedy=RemedyKind.CORRECT_VALUE,
             )
 
     def install_driver_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         """Yield advice to install the CSI driver of an existing class, if no class is usable."""
         if storage_class := self.diagnosis.class_without_driver(evidence.snapshot):
             step = install_driver_step(driver_of(storage_class, evidence.snapshot), evidence)
-            yield replace(step, result="the cluster can create volumes") if step.changes else step
+            yield (
+                replace(step, expected_result="the cluster can create volumes")
+                if step.makes_change
+                else step
+            )
 
     def can_simulate_class_change(self, snapshot: Snapshot) -> bool:
         """Return whether kschedx can simulate giving the claim an existing StorageClass.
@@ -158,7 +166,7 @@ class NoDefaultClassProposer(ClassProposer):
                 capitalized(mark_default.message),
                 command=mark_default.command,
                 edits=(mark_default,),
-                result="this claim gets that class, as do all others that name none",
+                expected_result="this claim gets that class, as do all others that name none",
                 remedy=RemedyKind.CREATE_MISSING,
                 is_follow_up=bool(driver_steps),  # it is needed as well as the driver
             )
@@ -166,7 +174,7 @@ class NoDefaultClassProposer(ClassProposer):
         action = "Install a storage provisioner, and mark its StorageClass as the default"
         # If volumes exist without any provisioner, the cluster may make them by hand on purpose.
         is_guess = bool(snapshot.all(PersistentVolume))
-        install = ManualStep(action, result=CLAIM_GETS_VOLUME, is_guess=is_guess)
+        install = ManualStep(action, expected_result=CLAIM_GETS_VOLUME, is_guess=is_guess)
         yield install.with_check(checks.storage_drivers())
         yield create_volume_step(claim)
 
@@ -198,7 +206,7 @@ class ClassMissingProposer(ClassProposer):
                 capitalized(copy.message),
                 command=copy.command,
                 edits=(copy,),
-                result=CLAIM_GETS_VOLUME,
+                expected_result=CLAIM_GETS_VOLUME,
                 remedy=RemedyKind.CREATE_MISSING,
             )
             return
@@ -216,7 +224,7 @@ class ClassMissingProposer(ClassProposer):
         yield ManualStep(
             f"Create StorageClass {missing_class} with a provisioner that runs in the cluster",
             command=create_command(manifest),
-            result=CLAIM_GETS_VOLUME,
+            expected_result=CLAIM_GETS_VOLUME,
             remedy=RemedyKind.CREATE_MISSING,
             is_follow_up=bool(driver_steps),  # it is needed as well as the driver
         ).with_check(checks.storage_drivers("PROVISIONER: the name of a driver"), "PROVISIONER")
@@ -258,7 +266,7 @@ class ClassTopologyProposer(Proposer):
         title = f"StorageClass {self.diagnosis.storage_class}"
         yield ManualStep(
             f"Recreate {title} with allowedTopologies that include a usable node",
-            result=f"{CLAIM_GETS_VOLUME}, and existing volumes stay as they are",
+            expected_result=f"{CLAIM_GETS_VOLUME}, and existing volumes stay as they are",
             remedy=RemedyKind.RELAX_RULE,
             diff=diff_of(title, {"allowedTopologies": []}, {"allowedTopologies": [term]}),
         )
@@ -273,7 +281,7 @@ class NoMatchingVolumeProposer(ClassProposer):
         diagnosis = self.diagnosis
         claim = diagnosis.claim_object(evidence)
         snapshot = evidence.snapshot
-        if diagnosis.binds_soon(evidence) or not snapshot.read(PersistentVolume):
+        if diagnosis.binds_soon(evidence) or not snapshot.was_read(PersistentVolume):
             yield self.claim_events_step("Read the claim's events, if it stays unbound")
             return
         yield from self.steps_for_unused_claim(evidence)
@@ -306,14 +314,14 @@ class NoMatchingVolumeProposer(ClassProposer):
     def _named_volume_step(self, volume: str, snapshot: Snapshot) -> ManualStep:
         """Return the advice for a claim that asks for one particular volume in spec.volumeName."""
         verb = "Create" if snapshot.get(PersistentVolume, volume) is None else "Correct"
-        claim_title = f"PersistentVolumeClaim {self.diagnosis.name}"
+        claim_title = f"PersistentVolumeClaim {self.diagnosis.claim_name}"
         return ManualStep(
             f"{verb} PersistentVolume {volume}, or recreate the claim without volumeName",
             (Row(Label.HARM, f"without volumeName, the pod lacks the data of {volume}"),),
-            confirm=self.describe_claim_command,
+            confirm_command=self.describe_claim_command,
             look_for="why the binding fails",
             diff=field_diff(claim_title, "spec.volumeName", volume, None),
-            result=CLAIM_GETS_VOLUME,
+            expected_result=CLAIM_GETS_VOLUME,
             remedy=RemedyKind.CREATE_MISSING,
         )
 
@@ -403,7 +411,10 @@ def steps_for_existing_volume(
         of_claim = ProvideClaim.of(key_of(claim), name, evidence.cluster)
         edit = where_claim_is_defined(replace(of_claim, volume=volume.name), evidence.pod)
         step = ManualStep(
-            action, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CORRECT_VALUE, edits=(edit,)
+            action,
+            expected_result=CLAIM_GETS_VOLUME,
+            remedy=RemedyKind.CORRECT_VALUE,
+            edits=(edit,),
         )
         yield with_command_of_edit(step, edit, evidence)
 
@@ -414,7 +425,7 @@ def reuse_released_volume_step(volume: PersistentVolume) -> ManualStep:
         f"Remove the claimRef of PersistentVolume {volume.name}",
         (Row(Label.HARM, "the pod sees the data of the former claim, and can change it"),),
         kubectl("patch", "pv", volume.name, "-p", '{"spec":{"claimRef":null}}'),
-        result="the claim binds to that volume",
+        expected_result="the claim binds to that volume",
         remedy=RemedyKind.CORRECT_VALUE,
     )
 
@@ -422,14 +433,14 @@ def reuse_released_volume_step(volume: PersistentVolume) -> ManualStep:
 def nodes_lacking_only_a_volume(evidence: Evidence) -> list[str]:
     """Return the nodes that have no known objection to the pod, once its claim has a volume."""
     if evidence.attempt.traces:  # the scheduler has looked at each node
-        nodes = list(evidence.attempt.feasible)
+        nodes = list(evidence.attempt.feasible_nodes)
         for node, causes in evidence.causes.by_node.items():
             if all(isinstance(cause, NoVolumeToBind) for cause in causes):
                 nodes.append(node)
         return list(dict.fromkeys(nodes))
-    # The scheduler rejects the pod before it looks at any node. `also_blocked` says what else would
+    # The scheduler rejects the pod before it looks at any node. `further_blockers` says what else would
     # keep the pod off the nodes.
-    blockers = evidence.also_blocked.blockers if evidence.also_blocked else ()
+    blockers = evidence.further_blockers.blockers if evidence.further_blockers else ()
     refusing_nodes = {node for blocker in blockers if blocker.checked for node in blocker.nodes}
     return [name for name in evidence.cluster.nodes if name not in refusing_nodes]
 
@@ -462,7 +473,7 @@ def create_volume_step(claim: PersistentVolumeClaim, nodes: Sequence[str] = ()) 
     return ManualStep(
         f"Create a PersistentVolume {describe_wanted_volume(claim)}{on_nodes}",
         () if nodes else (Row(Label.NOTE, "nfs is an example: give the source of your storage"),),
-        result="the claim binds to it",
+        expected_result="the claim binds to it",
         remedy=RemedyKind.CREATE_MISSING,
         diff=diff,
     )

@@ -71,14 +71,14 @@ class ClaimMissingProposer(ClassProposer):
         diagnosis = self.diagnosis
         namespace = evidence.pod.namespace
         # Unless it is overdue, kube-controller-manager may be about to create the claim.
-        proviso = "" if controller_need(evidence).overdue else ", if this lasts"
+        proviso = "" if controller_need(evidence).is_overdue else ", if this lasts"
         if quota := diagnosis.quota:  # the name of a ResourceQuota that has no room for the claim
             refusals = missing_claim_refusals(diagnosis.claim, evidence)
             # A later refusal counts the pod's earlier claims too, and so replaces an earlier one.
             limits = {
                 refusal.resource: refusal.limit_for_one_more
                 for refusal in refusals
-                if refusal.name == quota
+                if refusal.object_name == quota
             }
             higher_limit = limits or {"FULL_RESOURCE": "HIGHER_LIMIT"}
             yield ManualStep(
@@ -87,9 +87,9 @@ class ClaimMissingProposer(ClassProposer):
                     Row(Label.HARM, "deleting a claim can delete its data"),
                     Row(Label.ASK, "an administrator of the cluster"),
                 ),
-                confirm=kubectl("describe", "resourcequota", quota, "-n", namespace),
+                confirm_command=kubectl("describe", "resourcequota", quota, "-n", namespace),
                 look_for="what is used of storage and claims",
-                result=f"{diagnosis.creator or 'you'} can then create the claim",
+                expected_result=f"{diagnosis.creator or 'you'} can then create the claim",
                 diff=diff_of(f"ResourceQuota {quota}", {}, higher_limit, "spec.hard"),
                 remedy=RemedyKind.RAISE_LIMIT,
             )
@@ -104,12 +104,12 @@ class ClaimMissingProposer(ClassProposer):
             yield replace(step, action=f"{step.action}{proviso}")
         elif not self.can_simulate_class_change(evidence.snapshot):
             # If it could be simulated, a tested fix would create the claim.
-            action = f"Create the claim {diagnosis.name} in namespace {namespace}"
+            action = f"Create the claim {diagnosis.claim_name} in namespace {namespace}"
             result = "the pod can be scheduled once the claim has a volume"
             spec = {"accessModes": ["ACCESS_MODE"], "resources": {"requests": {"storage": "SIZE"}}}
-            diff = new_object_diff("PersistentVolumeClaim", diagnosis.name, spec)
+            diff = new_object_diff("PersistentVolumeClaim", diagnosis.claim_name, spec)
             yield ManualStep(
-                action, result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
+                action, expected_result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
             ).with_check(
                 checks.get(
                     "pvc", checks.ALL_NAMESPACES_FLAG, look_for="that claim in another namespace"
@@ -141,7 +141,7 @@ class ClaimTerminatingProposer(ClaimProposer):
                 f"Set the reclaim policy of volume {volume.name} to Retain",
                 (copy_hint,) if is_mounted else (),
                 kubectl("patch", "pv", volume.name, "-p", patch),
-                result="the data outlasts the claim, but the pod stays Pending",
+                expected_result="the data outlasts the claim, but the pod stays Pending",
             )
 
         # A StatefulSet creates a claim from its volumeClaimTemplates again by itself.
@@ -167,7 +167,7 @@ class ClaimTerminatingProposer(ClaimProposer):
         step = ManualStep(
             f"Delete the finished {diagnosis.user_names(evidence)}{follow_up}",
             (Row(Label.HARM, harm),),
-            result="the deletion finishes, and the pod gets an empty volume",
+            expected_result="the deletion finishes, and the pod gets an empty volume",
             remedy=RemedyKind.LOSE_DATA if data_lost else RemedyKind.STOP_OTHER,
             is_follow_up=data_lost,  # it comes after the step that retains the volume
             loses_data=data_lost,
@@ -190,7 +190,9 @@ class ClaimTerminatingProposer(ClaimProposer):
         # Stopping a workload would not remove a finished pod, and must not hit the Pending pod.
         if some_finished or evidence.own_workload in map(evidence.workload_of, pods):
             step = replace(step, deleted_pods=users)
-            return step.after("until the workload may be interrupted", delete_command(users))
+            return step.with_command_after(
+                "until the workload may be interrupted", delete_command(users)
+            )
         return with_stop_command(step, pods, evidence.snapshot)
 
 
@@ -203,28 +205,28 @@ class ForeignClaimProposer(ClaimProposer):
         diagnosis = self.diagnosis
         result = "the pod gets a claim of its own"
         # Kubernetes names the claim of an ephemeral volume "<pod name>-<volume name>".
-        volume = diagnosis.name.removeprefix(f"{evidence.pod.name}-")
+        volume = diagnosis.claim_name.removeprefix(f"{evidence.pod.name}-")
         yield ManualStep(
             "Rename the pod or its volume, so that the claim gets another name",
-            confirm=self.describe_claim_command,
+            confirm_command=self.describe_claim_command,
             look_for="who uses the existing claim",
             diff=spec_diff(evidence, {"name": volume}, {"name": "NEW_NAME"}, f"volumes[{volume}]"),
             notes=(Row(Label.NOTE, "rename it in volumeMounts too"),),
-            result=result,
+            expected_result=result,
             remedy=RemedyKind.CORRECT_VALUE,
         )
         # The command deletes the claim only if it is still unbound, and so has no data.
-        claim_arguments = "pvc", diagnosis.name, "-n", evidence.pod.namespace
+        claim_arguments = "pvc", diagnosis.claim_name, "-n", evidence.pod.namespace
         is_bound = bool(diagnosis.claim_object(evidence).spec.volume_name)
         yield ManualStep(
-            f"Remove the existing claim {diagnosis.name}, if nobody needs it",
+            f"Remove the existing claim {diagnosis.claim_name}, if nobody needs it",
             (Row(Label.HARM, "its data may be lost"),),
             join_commands(
                 [still_unbound_command(claim_arguments), kubectl("delete", *claim_arguments)]
             ),
-            until="until you are sure that nobody needs that claim",
+            until_clause="until you are sure that nobody needs that claim",
             loses_data=is_bound,
-            result=result,
+            expected_result=result,
             remedy=RemedyKind.LOSE_DATA if is_bound else RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
         ).with_check(checks.claim_users(evidence.pod.namespace, "a pod that uses it"))
 
@@ -249,13 +251,15 @@ class VolumeLostProposer(ClaimProposer):
             diff = create_volume_step(claim).diff
         step = ManualStep(
             action,
-            confirm=self.describe_claim_command,
+            confirm_command=self.describe_claim_command,
             look_for="the status Bound afterwards",
-            result="the claim is bound again, with its data",
+            expected_result="the claim is bound again, with its data",
             diff=diff,
             remedy=RemedyKind.CORRECT_VALUE,
         )
-        yield step.after("until you are sure that no other claim needs that volume", command)
+        yield step.with_command_after(
+            "until you are sure that no other claim needs that volume", command
+        )
         yield empty_claim_step(self.diagnosis.claim, evidence)
 
 

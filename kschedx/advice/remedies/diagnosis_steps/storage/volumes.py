@@ -85,9 +85,9 @@ from kschedx.rows.row import Label, Row
 def _repair_step(nodes: Sequence[str]) -> ManualStep:
     return ManualStep(
         f"Repair {join_names(nodes, 'or')}",
-        confirm=kubectl("describe", "node", nodes[0]),
+        confirm_command=kubectl("describe", "node", nodes[0]),
         look_for="its failing conditions and its events",
-        result="the pod can run there, with its data",
+        expected_result="the pod can run there, with its data",
         remedy=RemedyKind.OPEN_NODE,
     )
 
@@ -115,7 +115,9 @@ class VolumeOnNodeProposer(Proposer):
 
         Otherwise the answer would warn against the very step that it gives as a last resort.
         """
-        loses_data = any(isinstance(edit, RecreateClaim) and not edit.unused for edit in edits)
+        loses_data = any(
+            isinstance(edit, RecreateClaim) and not edit.is_volume_empty for edit in edits
+        )
         return super().allows(edits) and not (loses_data and self.diagnosis.last_resort)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
@@ -125,10 +127,14 @@ class VolumeOnNodeProposer(Proposer):
             if is_down(group):
                 yield _repair_step([node])
             elif isinstance(cause, InsufficientResource) and group.stage is FunnelStage.CAPACITY:
-                shortfall = evidence.unit(cause.resource).amount(cause.short_by(), needed=True)
+                shortfall = evidence.display_unit(cause.resource).format_with_noun(
+                    cause.missing_amount(), needed=True
+                )
                 action = f"Enlarge {node} by {shortfall}, and keep its disk"
                 yield ManualStep(
-                    action, result="that node has room for the pod", remedy=RemedyKind.NEW_POOL
+                    action,
+                    expected_result="that node has room for the pod",
+                    remedy=RemedyKind.NEW_POOL,
                 ).with_check(checks.node_pods(node, "the pods that its restart interrupts"))
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterator[ManualStep]:
@@ -141,9 +147,9 @@ class VolumeOnNodeProposer(Proposer):
         if can_copy_data:
             look_for = "the path of the data, and the reclaim policy"
             yield ManualStep(
-                f"Copy the data of claim {evidence.name(diagnosis.claim)} to a volume on a usable "
+                f"Copy the data of claim {evidence.relative_name(diagnosis.claim)} to a volume on a usable "
                 "node, and recreate the claim for that volume",
-                result="the pod can run there, with its data",
+                expected_result="the pod can run there, with its data",
                 remedy=RemedyKind.MOVE_POD,
             ).with_check(checks.manifest("pv", diagnosis.volume, look_for))
         notes = []
@@ -207,25 +213,25 @@ class VolumeNodeGoneProposer(ClaimProposer):
                 f"{edit.intended if edit else 'a real node'} in the node affinity, "
                 "if the name is wrong",
                 (Row(Label.NOTE, "the volume's path must exist on that node"),),
-                confirm=kubectl("get", "nodes"),
+                confirm_command=kubectl("get", "nodes"),
                 look_for="the node that has the disk",
                 diff=volume_affinity_diff(
                     volume, missing_nodes, edit.right if edit else ("REAL_NODE",)
                 ),
                 edits=(edit,) if edit else (),
-                result=result,
+                expected_result=result,
                 remedy=RemedyKind.CORRECT_VALUE,
             )
             yield ManualStep(
                 f"Join {node_names} to the cluster under that name, if it is a real machine",
-                result=result,
+                expected_result=result,
                 remedy=RemedyKind.ADD_MACHINES,
             ).with_check(show_history)
             return
         yield ManualStep(
             f"Bring {node_names} back under the same name, if its disk still exists",
             (Row(Label.NOTE, "a new node does not help, as it lacks that disk"),),
-            result=result,
+            expected_result=result,
             remedy=RemedyKind.OPEN_NODE,
         ).with_check(show_history)
         # The data went with the node, so starting empty counts as a real repair here.
@@ -262,10 +268,10 @@ class VolumeUnreachableProposer(ClaimProposer):
                 f"Recreate PersistentVolume {diagnosis.volume} for the same disk, "
                 "if its node affinity is wrong",
                 (Row(Label.HARM, harm),),
-                confirm=kubectl("describe", "pv", diagnosis.volume),
+                confirm_command=kubectl("describe", "pv", diagnosis.volume),
                 look_for="its node affinity and its reclaim policy",
                 diff=diff,
-                result="a node can reach the volume",
+                expected_result="a node can reach the volume",
                 remedy=RemedyKind.RELAX_RULE,
             )
 
@@ -277,10 +283,10 @@ def volume_label_conflict_steps(
     yield ManualStep(
         f"Remove the zone label from volume {diagnosis.volume}, "
         f"if the disk is {diagnosis.affinity}",  # a phrase such as "in zone z1"
-        result="only its node affinity decides where the pod runs",
+        expected_result="only its node affinity decides where the pod runs",
         look_for="where the disk is",
         command=kubectl("label", "pv", diagnosis.volume, f"{diagnosis.label}-"),
-        confirm=kubectl("describe", "pv", diagnosis.volume),
+        confirm_command=kubectl("describe", "pv", diagnosis.volume),
         remedy=RemedyKind.CORRECT_VALUE,
     )
 
@@ -298,14 +304,14 @@ class VolumesApartProposer(Proposer):
         claims_to_move = []
         for claim, place in zip(self.diagnosis.claims, places, strict=True):
             if place != most_common_place:
-                claims_to_move.append(evidence.name(claim))
+                claims_to_move.append(evidence.relative_name(claim))
         claim_names = noun_and_names("claim", claims_to_move)
         new_volumes = inflect(len(claims_to_move), "a new volume", "new volumes")
         hint = "a class with WaitForFirstConsumer keeps a pod's new volumes together"
         yield ManualStep(
             f"Copy the data of {claim_names} to {new_volumes} {most_common_place}",
             (Row(Label.NOTE, hint),),
-            result="one node can reach all volumes, once the pod uses the copies",
+            expected_result="one node can reach all volumes, once the pod uses the copies",
             remedy=RemedyKind.MOVE_POD,
         ).with_check(
             checks.get("pvc", "-n", evidence.pod.namespace, look_for="their sizes and classes")
@@ -319,7 +325,7 @@ _INTERRUPTS: Final = Row(Label.HARM, "stopping a pod interrupts its work")
 
 _ONE_REPLICA: Final = ManualStep(
     "Run one replica, or give each its own claim with a StatefulSet's volumeClaimTemplates",
-    result="no two pods need the same volume",
+    expected_result="no two pods need the same volume",
     remedy=RemedyKind.FEWER_REPLICAS,
 )
 
@@ -375,7 +381,7 @@ class VolumeElsewhereProposer(ClaimProposer):
             step = ManualStep(
                 f"Make sure that {diagnosis.node} is switched off, then taint it as out of service",
                 (Row(Label.HARM, "if the node still runs, that can corrupt the data"),),
-                result="its volumes are detached",
+                expected_result="its volumes are detached",
                 remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             ).with_check(
                 checks.manifest(
@@ -392,7 +398,7 @@ class VolumeElsewhereProposer(ClaimProposer):
             step = ManualStep(
                 f"Stop {pod_names(diagnosis.users, evidence)} first",
                 (_INTERRUPTS,),
-                result="the volume is detached, and this pod can start",
+                expected_result="the volume is detached, and this pod can start",
                 remedy=RemedyKind.STOP_OTHER,
             ).with_check(
                 checks.manifest("pod", diagnosis.users[0], "its owner, which would start it again")
@@ -401,7 +407,7 @@ class VolumeElsewhereProposer(ClaimProposer):
         if not diagnosis.users_are_terminating(evidence) and relation is not Relation.OLD_REVISION:
             yield ManualStep(
                 "Copy the data to a ReadWriteMany volume, and use that",
-                result="pods on several nodes can share it",
+                expected_result="pods on several nodes can share it",
                 remedy=RemedyKind.RELAX_RULE,
             ).with_check(checks.storage_drivers("a class for shared files, such as NFS"))
 
@@ -422,7 +428,7 @@ def volume_in_use_steps(diagnosis: VolumeInUse, evidence: Evidence) -> Iterator[
             "Give the pod a volume of its own, "
             f"or stop {pod_names(diagnosis.users, evidence)} if it is no longer needed",
             (_INTERRUPTS,),
-            result="no two pods need the same volume",
+            expected_result="no two pods need the same volume",
             remedy=RemedyKind.STOP_OTHER,
         ).with_check(_claim_users_check(evidence))
         yield _with_stop(step, diagnosis.users, evidence)
@@ -445,7 +451,7 @@ class CapacityNotPublishedProposer(ClaimProposer):
         yield ManualStep(
             f"Check that the provisioner of {self.diagnosis.driver} runs with --enable-capacity, "
             "and read its log",
-            changes=False,
+            makes_change=False,
             repairs_cause=True,
         ).with_check(
             checks.columns(
@@ -461,7 +467,7 @@ class CapacityNotPublishedProposer(ClaimProposer):
             (Row(Label.HARM, "the scheduler may then choose a node whose disks are full"),),
             edit.command,
             edits=(edit,),
-            result="the scheduler no longer checks the free storage",
+            expected_result="the scheduler no longer checks the free storage",
             remedy=RemedyKind.RELAX_RULE,
         )
 
@@ -477,9 +483,9 @@ def driver_not_on_node_steps(
     yield ManualStep(
         f"Get the pod of {driver} running on {node}",
         (Row(Label.NOTE, "its DaemonSet must select the node and tolerate its taints"),),
-        confirm=kubectl("describe", "csinode", node),
+        confirm_command=kubectl("describe", "csinode", node),
         look_for=f"{driver} among its drivers",
-        result="that node can mount the volume",
+        expected_result="that node can mount the volume",
     )
 
 
@@ -490,14 +496,14 @@ def storage_full_steps(diagnosis: StorageFull, evidence: Evidence) -> Iterator[M
         f"Give {diagnosis.node} at least {shortfall} more storage of class "
         f"{diagnosis.storage_class}, by adding a disk or removing unused volumes",
         (REMOVAL_LOSES_DATA,),
-        result=CLAIM_GETS_VOLUME,
+        expected_result=CLAIM_GETS_VOLUME,
         remedy=RemedyKind.RAISE_LIMIT,
     ).with_check(checks.get("pv", look_for="Released volumes of that class"))
     if diagnosis.largest_bytes:  # a smaller volume would still fit
         size = show_bytes(diagnosis.largest_bytes)
         action = f"Recreate the claim with {size}, if that is enough"
         diff = field_diff(
-            f"PersistentVolumeClaim {evidence.name(diagnosis.claim)}",
+            f"PersistentVolumeClaim {evidence.relative_name(diagnosis.claim)}",
             "spec.resources.requests.storage",
             format_exact(STORAGE, diagnosis.wanted_bytes),
             format_exact(STORAGE, diagnosis.largest_bytes),
@@ -505,7 +511,7 @@ def storage_full_steps(diagnosis: StorageFull, evidence: Evidence) -> Iterator[M
         yield ManualStep(
             action,
             (NO_DATA_YET,),
-            result=CLAIM_GETS_VOLUME,
+            expected_result=CLAIM_GETS_VOLUME,
             remedy=RemedyKind.REQUEST_MUCH_LOWER,
             diff=diff,
         )
@@ -517,7 +523,7 @@ def volume_limit_steps(diagnosis: VolumeLimit, evidence: Evidence) -> Iterator[M
         yield ManualStep(
             f"Use at most {format_count(diagnosis.limit, 'volume')} in the pod, "
             "or add a node of a type that attaches more",
-            result="a node can attach all its volumes",
+            expected_result="a node can attach all its volumes",
             remedy=RemedyKind.REQUEST_MUCH_LOWER,
         ).with_check(
             checks.columns(

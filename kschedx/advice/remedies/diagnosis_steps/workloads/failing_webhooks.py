@@ -68,7 +68,7 @@ def webhook_steps(
     names = join_names([configuration for _, configuration in configurations])
     where = f" in {names}" if len(configurations) > 1 else ""
 
-    if need and evidence.actor(need).includes_waiting_pod:
+    if need and evidence.find_actor(need).includes_waiting_pod:
         # The refused pods are the webhook's own, so it cannot recover by itself.
         action = f"Set the webhook's failurePolicy to Ignore{where} until its pod is Ready"
         yield unblocking_step(action, _BYPASS_WARNING, ignore_command).with_check(check)
@@ -135,9 +135,13 @@ def _is_left_over(need: Need, evidence: Evidence) -> bool:
     """Return whether the webhook's Service has neither a pod nor a workload behind it."""
     snapshot = evidence.snapshot
     service = snapshot.get(Service, need.name)
-    if service is None or not service.spec.selector or not snapshot.read(Pod, service.namespace):
+    if (
+        service is None
+        or not service.spec.selector
+        or not snapshot.was_read(Pod, service.namespace)
+    ):
         return False
-    return not service_pods(need.name, snapshot) and evidence.actor(need).program is None
+    return not service_pods(need.name, snapshot) and evidence.find_actor(need).program is None
 
 
 class CallError(NamedTuple):
@@ -180,7 +184,7 @@ _UNKNOWN_ERROR: Final = CallError((), "Repair that webhook")
 
 def classify_call_error(report: ReportedMessage | None) -> CallError:
     """Return how the call has failed according to a controller's report, or a general error."""
-    phrases = {phrase.template for phrase in report.phrases} if report else set()
+    phrases = {phrase.template for phrase in report.known_phrases} if report else set()
     return next(
         (error for error in _CALL_ERRORS if phrases.intersection(error.phrases)), _UNKNOWN_ERROR
     )

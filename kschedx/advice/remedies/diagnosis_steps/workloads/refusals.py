@@ -79,7 +79,7 @@ from kschedx.model.ecosystem.quota_figures import ExceededLimit, exceeded_limits
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.rows.row import Label, Row
 
-unblocking_step: Final = partial(ManualStep, result="the controller can create the pods")
+unblocking_step: Final = partial(ManualStep, expected_result="the controller can create the pods")
 """Makes a `ManualStep` whose result is that the pods are no longer refused."""
 
 
@@ -109,7 +109,7 @@ class RefusedProposer(Proposer):
 
     def check(self, evidence: Evidence) -> Check:
         """Return the read-only command that shows the rules which refuse the pods."""
-        kind_name = self.diagnosis.kind.noun or "LimitRange"
+        kind_name = self.diagnosis.kind.object_kind or "LimitRange"
         command = kubectl("describe", kind_name.lower(), "-n", evidence.pod.namespace)
         return Check(command, self.diagnosis.look_for)
 
@@ -119,10 +119,12 @@ def namespace_terminating_steps(
 ) -> Iterator[ManualStep]:
     yield ManualStep(
         "Let the deletion finish, as it cannot be undone, and create the namespace again",
-        confirm=kubectl("describe", "namespace", diagnosis.name),
+        confirm_command=kubectl("describe", "namespace", diagnosis.name),
         look_for="the objects and finalizers that remain",
-        result="the new namespace is empty, and accepts workloads",
-    ).after("until the namespace is gone", kubectl("create", "namespace", diagnosis.name))
+        expected_result="the new namespace is empty, and accepts workloads",
+    ).with_command_after(
+        "until the namespace is gone", kubectl("create", "namespace", diagnosis.name)
+    )
 
 
 def refusal_ended_steps(diagnosis: RefusalEnded, evidence: Evidence) -> Iterator[ManualStep]:
@@ -132,7 +134,7 @@ def refusal_ended_steps(diagnosis: RefusalEnded, evidence: Evidence) -> Iterator
         yield ManualStep(
             f"Annotate {join_few_names(names)}, so that the controller tries again now",
             command=retry_command(workload, evidence.cluster),
-            result="the controller creates the missing pods, without a new rollout",
+            expected_result="the controller creates the missing pods, without a new rollout",
         )
 
 
@@ -144,7 +146,7 @@ class ObjectMissingProposer(RefusedProposer):
     remedy_kind = RemedyKind.CREATE_MISSING
 
     def check(self, evidence: Evidence) -> Check:
-        kind_name = self.diagnosis.kind.noun
+        kind_name = self.diagnosis.kind.object_kind
         # PriorityClasses and RuntimeClasses have no namespace.
         in_namespace = ("-n", evidence.pod.namespace) if kind_name == "ServiceAccount" else ()
         return checks.get(kind_name.lower(), *in_namespace, look_for="the name that is meant")
@@ -188,7 +190,7 @@ class ResourcesRefusedProposer(RefusedProposer):
 def _pod_security_action(diagnosis: PodSecurityViolated, evidence: Evidence) -> str:
     """Return the instruction, which names the setting if Pod Security forbids only one."""
     refusal = diagnosis.refusal(evidence)
-    rules = refusal.rules if isinstance(refusal, SecurityRefusal) else ()
+    rules = refusal.violated_rules if isinstance(refusal, SecurityRefusal) else ()
     if len(rules) == 1 and not rules[0].is_required:
         return f'Remove "{rules[0].reason}" from the pod template'
     return "Change the pod template so that Pod Security allows it"
@@ -241,7 +243,7 @@ class NoSecurityPolicyProposer(RefusedProposer):
 
     def check(self, evidence: Evidence) -> Check:
         return checks.get(
-            self.diagnosis.kind.noun.lower(), look_for="one that allows what the pods need"
+            self.diagnosis.kind.object_kind.lower(), look_for="one that allows what the pods need"
         )
 
 
@@ -266,9 +268,14 @@ class NoSecurityConstraintProposer(NoSecurityPolicyProposer):
             Label.HARM, f"the command gives every pod of ServiceAccount {account} more rights"
         )
         step = replace(
-            step, notes=(harm,), look_for="SCC: the strictest that allows the pods", looks_up="SCC"
+            step,
+            notes=(harm,),
+            look_for="SCC: the strictest that allows the pods",
+            looked_up_placeholder="SCC",
         )
-        return step.after("until an administrator agrees that the pods need those fields", command)
+        return step.with_command_after(
+            "until an administrator agrees that the pods need those fields", command
+        )
 
 
 class QuotaExceededProposer(RefusedProposer):
@@ -283,8 +290,8 @@ class QuotaExceededProposer(RefusedProposer):
             return step
         refusal = self.diagnosis.refusal(evidence)
         if isinstance(refusal, QuotaRefusal):
-            # `need` is 0 if the pod omits a required amount, which no higher limit would cure.
-            if not refusal.need or refusal.injected_container:
+            # `requested_amount` is 0 if the pod omits a required amount, which no higher limit would cure.
+            if not refusal.requested_amount or refusal.injected_container:
                 return step
             hard = format_exact(counted_resource(refusal.resource), refusal.hard)
             before = {refusal.resource: hard}
@@ -311,7 +318,7 @@ class QuotaExceededProposer(RefusedProposer):
             yield _recount_quota_step(quota, evidence.pod.namespace)
             return
         omits_amounts = (
-            not refusal.need
+            not refusal.requested_amount
             if isinstance(refusal, QuotaRefusal)
             else quota_requires_amounts(evidence)
         )
@@ -381,7 +388,7 @@ def _recount_quota_step(quota: str, namespace: str) -> ManualStep:
         f"Save and recreate ResourceQuota {quota}, if the count stays wrong",
         (Row(Label.HARM, "the quota limits nothing meanwhile"),),
         replace_command(("resourcequota", quota, "-n", namespace)),
-        result="its usage is counted anew",
+        expected_result="its usage is counted anew",
     )
 
 
@@ -472,7 +479,7 @@ def injected_container_step(refusal: NotCreated | None, evidence: Evidence) -> M
         amount = str(refusal.accepted_amounts.get(side, amount))
     elif isinstance(refusal, QuotaRefusal):
         side, _, resource = refusal.resource.rpartition(".")  # such as "requests.cpu", or "cpu"
-        amount = "LOWER_AMOUNT" if refusal.need else amount
+        amount = "LOWER_AMOUNT" if refusal.requested_amount else amount
     annotation = amount_annotation(container, resource, side or REQUESTS)
     if not annotation:
         return unblocking_step(
@@ -506,7 +513,7 @@ def _annotations_for_current_amounts(container_name: str, pods: Iterable[Pod]) -
         return annotations
     containers = (c for pod in pods for c in (*pod.spec.containers, *pod.spec.init_containers))
     resources = next((c.resources for c in containers if c.name == container_name), None)
-    for (side, resource), key in injector.overrides.items():
+    for (side, resource), key in injector.override_annotations.items():
         if resources is None:  # no pod shows the current amounts
             annotations[key] = "AMOUNT"
             continue
@@ -554,8 +561,10 @@ def permission_step(message: str, namespace: str, owners: str) -> ManualStep:
     step = ManualStep(
         "Give its controller the permission that it lacks",
         (Row(Label.NOTE, f"this holds only in namespace {namespace}, and it may lack others too"),),
-        result="the controller can create the pods",
-    ).after("until an administrator has agreed to that permission", join_commands(commands))
+        expected_result="the controller can create the pods",
+    ).with_command_after(
+        "until an administrator has agreed to that permission", join_commands(commands)
+    )
     look_for = "the role of the quoted user"
     if not match:
         look_for = f"{user}: its account, as system:serviceaccount:NAMESPACE:NAME"

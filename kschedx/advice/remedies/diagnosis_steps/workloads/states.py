@@ -96,7 +96,7 @@ def suspended_steps(diagnosis: Suspended, evidence: Evidence) -> Iterator[Manual
     result = "its controller creates pods again"
     if owner := workload.metadata.controller:
         note = Row(Label.NOTE, f"do that in {owner.kind} {owner.name}, which owns it")
-        yield ManualStep(action, (note,), result=result).with_check(
+        yield ManualStep(action, (note,), expected_result=result).with_check(
             checks.manifest(
                 owner.kind.lower(),
                 f"{workload.namespace}/{owner.name}",
@@ -106,7 +106,7 @@ def suspended_steps(diagnosis: Suspended, evidence: Evidence) -> Iterator[Manual
     else:
         edit = Resume(ObjectIdentity.of(workload), diagnosis.field)
         command = edit.step(evidence.pod, evidence.cluster).command
-        yield ManualStep(action, command=command, result=result, edits=(edit,))
+        yield ManualStep(action, command=command, expected_result=result, edits=(edit,))
 
 
 def controller_silent_steps(
@@ -114,7 +114,7 @@ def controller_silent_steps(
 ) -> Iterator[ManualStep]:
     """Yield the advice to check a controller that has not seen the workload's latest change."""
     (need,) = diagnosis.needs(evidence)
-    controller = evidence.actor(need)
+    controller = evidence.find_actor(need)
     step = check_component_step(controller)
     yield replace(step, action=f"{step.action}, if this lasts")
 
@@ -127,7 +127,7 @@ def jobs_pile_up_steps(diagnosis: JobsPileUp, evidence: Evidence) -> Iterator[Ma
         yield ManualStep(
             f"Delete {jobs}, if you change the template",
             command=command,
-            result="only Jobs with the new template remain",
+            expected_result="only Jobs with the new template remain",
         )
 
 
@@ -162,11 +162,11 @@ def _stop_old_pod_first(new_pod: Pod, evidence: Evidence) -> Iterator[ManualStep
             "Let the rollout stop the old pod first (maxSurge 0, maxUnavailable 1), "
             f"if that pod locks files in claim {min(shared_claims)}",
             (Row(Label.HARM, "it stays down if the new pod crashes for another reason"),),
-            result="the new pod has the claim to itself",
+            expected_result="the new pod has the claim to itself",
             remedy=RemedyKind.STRATEGY,
             is_guess=True,
             edits=(SetStrategy(key_of(workload), max_surge=0, max_unavailable=1),),
-            in_template=True,
+            changes_template=True,
         )
 
 
@@ -179,7 +179,7 @@ def waits_for_old_pod_steps(diagnosis: WaitsForOldPod, evidence: Evidence) -> It
     yield ManualStep(
         f"Delete {name_pods(old_pods, evidence)}, so that the current template applies",
         command=delete_command(old_pods),
-        result="the rollout goes on, if the current template works",
+        expected_result="the rollout goes on, if the current template works",
         deleted_pods=old_pods,
         remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
     )
@@ -222,7 +222,7 @@ def wants_no_pods_steps(diagnosis: WantsNoPods, evidence: Evidence) -> Iterator[
         action = f"Scale {object_name(item)} up, unless it was stopped on purpose"
         target = f"{item.kind.lower()}/{item.name}", "-n", item.namespace
         command = kubectl("scale", *target, "--replicas=1")
-        yield ManualStep(action, command=command, result=f"{item.name} gets a pod")
+        yield ManualStep(action, command=command, expected_result=f"{item.name} gets a pod")
 
 
 def no_pending_pod_steps(diagnosis: NoPendingPod, evidence: Evidence) -> Iterator[ManualStep]:
@@ -234,7 +234,7 @@ def no_pending_pod_steps(diagnosis: NoPendingPod, evidence: Evidence) -> Iterato
     if isinstance(item, Node):
         node = item.name
         for key, waiting in sorted(evidence.cluster.waiting.items()):
-            if node in TargetPools(waiting.pod, evidence.cluster).open_nodes:
+            if node in TargetPools(waiting.pod, evidence.cluster).allowed_nodes:
                 command = kschedx("why", key, options=[f"--node={node}"])
                 yield reading_step(f"See why {key} does not get this node", command)
                 break
@@ -242,7 +242,11 @@ def no_pending_pod_steps(diagnosis: NoPendingPod, evidence: Evidence) -> Iterato
         pods = progress.active_pods(subject_of(evidence).pods)
         node = pods[0].spec.node_name if pods else ""
     # A drain can be simulated only if the input omits no fields.
-    if node and isinstance(item, Node | PodDisruptionBudget) and not evidence.snapshot.unknown:
+    if (
+        node
+        and isinstance(item, Node | PodDisruptionBudget)
+        and not evidence.snapshot.unknown_fields
+    ):
         command = kschedx("simulate-drain", node, options=["--ignore-daemonsets"])
         yield reading_step(f"See what a drain of {node} would do", command)
 
@@ -257,8 +261,8 @@ def dead_node_steps(
     node = diagnosis.nodes[0]
     yield ManualStep(
         f"Bring {node} back: repair its machine, its network or its kubelet",
-        confirm=kubectl("describe", "node", node),
-        result="its pods run again, or stop and are replaced",
+        confirm_command=kubectl("describe", "node", node),
+        expected_result="its pods run again, or stop and are replaced",
         look_for="since when it does not report, and its last events",
         remedy=RemedyKind.OPEN_NODE,
     )
@@ -271,7 +275,7 @@ def dead_node_steps(
     step = ManualStep(
         f"Switch the machine of {node} off, and only then taint it as out of service",
         (Row(Label.HARM, harm),),
-        result="Kubernetes removes its pods and detaches their volumes",
+        expected_result="Kubernetes removes its pods and detaches their volumes",
         remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
     ).with_check(checks.node_pods(node, "the other pods that this removes"))
     yield with_out_of_service(step, node)

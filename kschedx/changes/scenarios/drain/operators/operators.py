@@ -8,7 +8,7 @@ budget.
 
 An operator "writes" a budget if it creates it and reverts changes, and "governs" it if it changes
 what the budget allows during a drain. Its rules have a `switchover` for a database with a primary,
-and `domains` for a storage cluster with failure domains.
+and `failure_domain_rule` for a storage cluster with failure domains.
 """
 
 from collections.abc import Collection, Iterator
@@ -71,7 +71,7 @@ class ManagedResource(Record):
     @property
     def instances_field(self) -> str:
         """The path below `spec` of the field that holds the number of pods."""
-        return OWNER_KINDS[self.resource.group, self.resource.kind].fields[REPLICAS]
+        return OWNER_KINDS[self.resource.group, self.resource.kind].setting_paths[REPLICAS]
 
     def stored(self, snapshot: Snapshot) -> CustomResource | None:
         """Return the custom resource's object; None if the snapshot does not have it."""
@@ -111,7 +111,7 @@ class Operators:
 
     def _needs_switchover(self, live: LivePod) -> bool:
         """Whether the pod is a database's primary, which a budget keeps until a switchover."""
-        if not any(self.governs(key) for key in self._world.budgets.covering(live.pod)):
+        if not any(self.controls_budget(key) for key in self._world.budgets.covering(live.pod)):
             return False
         managed = self.managed_resource_of(live)
         return managed is not None and managed.rules.switchover is not None
@@ -148,7 +148,7 @@ class Operators:
         for a pod that only serves its own node. Return None for any other pod.
         """
         managed = self.managed_resource_of(live)
-        if managed is None or (domain_rule := managed.rules.domains) is None:
+        if managed is None or (domain_rule := managed.rules.failure_domain_rule) is None:
             return None
         # Use the budgets from before the drain, because the operator lifts one during the drain.
         budgets = self._world.initial.snapshot.all(PodDisruptionBudget)
@@ -168,21 +168,21 @@ class Operators:
         for managed in self._managed:
             # Rook's budgets for single failure domains are not listed in `rules.names`.
             is_governed = reaction is not None and reaction.resource == managed.owner
-            if (is_governed and managed.rules.domains) or managed.writes(budget):
+            if (is_governed and managed.rules.failure_domain_rule) or managed.writes(budget):
                 return managed
         return None
 
-    def governs(self, key: str) -> bool:
+    def controls_budget(self, key: str) -> bool:
         """Whether an operator changes what the budget allows during a drain.
 
         If so, the budget's minAvailable or maxUnavailable does not prove that it blocks the drain.
         """
         return self._reaction_of(key) is not None
 
-    def obstacle(self, key: str, blocked: LivePod) -> OperatorHold | None:
+    def eviction_hold(self, key: str, blocked: LivePod) -> OperatorHold | None:
         """Return why an operator lets the budget `key` keep the pod; None if no operator does."""
         reaction = self._reaction_of(key)
-        hold = None if reaction is None else reaction.obstacle(blocked)
+        hold = None if reaction is None else reaction.eviction_hold(blocked)
         if hold is None:
             return None
         # The API server refuses to evict a pod with several budgets, whatever they allow. The
@@ -212,7 +212,7 @@ class Operators:
         Some operators, such as Longhorn, do that instead of setting an owner reference.
         """
         initial = self._world.initial
-        pods = initial.covered_pods(key)
+        pods = initial.pods_of_budget(key)
         if not pods:
             return None
         resource = operator_of_pod(pods[0].pod, initial.snapshot)
@@ -233,7 +233,7 @@ class Operators:
         owner = self._world.store.workload_of(live)
         if owner is None or owner not in self._world.store.workloads:
             return None
-        return controller_of(self._world, owner).basis
+        return controller_of(self._world, owner).model_basis
 
     def mover_of(self, key: str) -> str:
         """Return the name of the running "mover" of the budget's pods; empty if there is none.
@@ -269,16 +269,16 @@ class Operators:
             return f"the operator may move the pod itself, because {mover} is running"
 
         managed = self.managed_resource_of(blocked) if self._world.snapshot.redacted else None
-        if managed is not None and (managed.rules.switchover or managed.rules.domains):
+        if managed is not None and (managed.rules.switchover or managed.rules.failure_domain_rule):
             # A snapshot from an earlier release of kschedx may have redacted the labels by which
             # the operator's budgets are recognized.
             keys = (key, *map(key_of, self.budgets_of(managed)))
-            if not any(map(self.governs, keys)):
+            if not any(map(self.controls_budget, keys)):
                 return (
                     f"{managed.rules.operator} may let the pod go, "
                     "but redaction hides the labels that decide"
                 )
-        hold = self.obstacle(key, blocked)
+        hold = self.eviction_hold(key, blocked)
         return "" if hold is None else hold.possible_end
 
     def _has_several_budgets(self, live: LivePod) -> bool:
@@ -291,7 +291,9 @@ class Operators:
         """Return the reaction that decides what the budget allows; None if there is none."""
         budget = self._budget(key)
         for reaction in self._reactions:
-            if reaction.resource.namespace != budget.namespace or not reaction.governs(budget):
+            if reaction.resource.namespace != budget.namespace or not reaction.controls_budget(
+                budget
+            ):
                 continue
             if reaction.rules.switchover is None:
                 return reaction
@@ -311,7 +313,7 @@ class Operators:
             spec_instances = stored.value(managed.instances_field, 0) if stored is not None else 0
             instances = max(spec_instances, len(self._world.store.pods_of_workload(owner)))
             # A switch is a setting such as CloudNativePG's `enablePDB: false`.
-            for switch in rules.switches:
+            for switch in rules.off_switches:
                 if not _is_switch_set(switch, stored):
                     continue
                 keeps_primary_budget = switch.keeps_primary and instances > 1
@@ -322,13 +324,13 @@ class Operators:
                 ]
                 simulation.disruption.update_namespace(owner.namespace, lifted_budgets)
             yield SwitchoverReaction(simulation, owner, rules, instances)
-        if rules.health is not None:
+        if rules.health_rule is not None:
             for budget in self.budgets_of(managed):
                 health = stored.health if stored is not None else ""
                 yield HealthReaction(simulation, owner, rules, key_of(budget), health)
         if rules.freeze_label:
             yield FreezeReaction(simulation, owner, rules)
-        if rules.domains is not None:
+        if rules.failure_domain_rule is not None:
             yield DomainReaction(simulation, owner, rules)
 
     def _sync(self) -> bool:

@@ -26,7 +26,7 @@ class OperatorHold(Record):
     """The words that follow the budget's name, such as "waits until the cluster is green"."""
     reason: str
     """A clause on what the operator waits for."""
-    waits_for: LivePod | None = None
+    awaited_pod: LivePod | None = None
     """The pod that would have to become Ready; None if the operator waits for no pod."""
     is_permanent: bool = False
     """Whether only a change of the custom resource ends the hold."""
@@ -54,11 +54,11 @@ class Reaction(ABC):
         """Change pods or budgets as the operator would now, and return whether anything changed."""
 
     @abstractmethod
-    def governs(self, budget: PodDisruptionBudget) -> bool:
+    def controls_budget(self, budget: PodDisruptionBudget) -> bool:
         """Whether the operator changes what this budget allows, whatever its spec says now."""
 
     @abstractmethod
-    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
+    def eviction_hold(self, blocked: LivePod) -> OperatorHold | None:
         """Return why a budget that this reaction governs keeps the pod; None if nothing does."""
 
     def pods(self) -> list[LivePod]:
@@ -88,7 +88,7 @@ def without_selector(budget: PodDisruptionBudget) -> PodDisruptionBudget:
 def selects_primary(budget: PodDisruptionBudget, rule: Switchover) -> bool:
     """Whether the budget selects a database's primary by its role label."""
     labels = budget.spec.selector.match_labels if budget.spec.selector is not None else {}
-    return any(labels.get(key) in rule.primary for key in rule.labels)
+    return any(labels.get(key) in rule.primary for key in rule.role_label_keys)
 
 
 class SwitchoverReaction(Reaction):
@@ -117,7 +117,7 @@ class SwitchoverReaction(Reaction):
         for live in self.pods():
             labels = live.pod.labels
             primary_labels = {
-                key: labels[key] for key in rule.labels if labels.get(key) in rule.primary
+                key: labels[key] for key in rule.role_label_keys if labels.get(key) in rule.primary
             }
             if primary_labels:
                 self._primary_key = live.key
@@ -128,7 +128,7 @@ class SwitchoverReaction(Reaction):
         )
         """The primary, if the operator has left it on a node that was cordoned before the drain."""
 
-    def governs(self, budget: PodDisruptionBudget) -> bool:
+    def controls_budget(self, budget: PodDisruptionBudget) -> bool:
         return selects_primary(budget, self._rule)
 
     def sync(self) -> bool:
@@ -146,7 +146,7 @@ class SwitchoverReaction(Reaction):
             if candidates:
                 self._promote(candidates[0], f"{self.resource} fails over")
         elif self._is_leaving(primary) and not self._has_given_up(primary):
-            if staying_replicas and self.obstacle(primary) is None:
+            if staying_replicas and self.eviction_hold(primary) is None:
                 action = f"{self.rules.operator} switches {self.resource} over"
                 self._promote(staying_replicas[0], action)
             elif self._rule.deletes_pods:
@@ -156,7 +156,7 @@ class SwitchoverReaction(Reaction):
                     return True
         return self._relabel()
 
-    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
+    def eviction_hold(self, blocked: LivePod) -> OperatorHold | None:
         operator = self.rules.operator
         cause = f"keeps the primary, and {operator} cannot switch over"
         replicas = [live for live in self.pods() if live.key != self._primary_key]
@@ -217,7 +217,9 @@ class SwitchoverReaction(Reaction):
         """Make the pod the primary. `action` begins the sentence for the drain's timeline."""
         old_name = self._primary_key.partition("/")[2]
         self._primary_key = live.key
-        self.world.record("operator", live, sentence=f"{action} from {old_name} to {live.pod.name}")
+        self.world.record_event(
+            "operator", live, sentence=f"{action} from {old_name} to {live.pod.name}"
+        )
 
     def _move_one_pod(self, candidates: list[LivePod]) -> bool:
         """Delete the first candidate so that it starts elsewhere; return whether that was done.
@@ -231,13 +233,13 @@ class SwitchoverReaction(Reaction):
             return False
         self._moved_pods.add((live.key, live.node))
         sentence = f"{self.rules.operator} deletes {live.key} to move it off the cordoned node"
-        self.world.record("operator", live, sentence=sentence)
+        self.world.record_event("operator", live, sentence=sentence)
         self.world.delete(live.key, why=f"by {self.rules.operator}")
         return True
 
     def _relabel(self) -> bool:
         """Give each pod the labels of its role, and return whether any pod has changed."""
-        replica_labels = dict.fromkeys(self._primary_labels, self._rule.replica)
+        replica_labels = dict.fromkeys(self._primary_labels, self._rule.replica_label_value)
         changed = False
         for live in self.pods():
             role_labels = self._primary_labels if live.key == self._primary_key else replica_labels
@@ -270,8 +272,8 @@ class HealthReaction(Reaction):
         `health` is the resource's `status.health`; empty if the snapshot does not have it.
         """
         super().__init__(simulation, resource, rules)
-        assert rules.health is not None
-        self._rule = rules.health
+        assert rules.health_rule is not None
+        self._rule = rules.health_rule
         self._key = key
         # In a redacted snapshot, the health may have been replaced with a meaningless word.
         self._health = health if health in GUARD_WORDS else ""
@@ -304,7 +306,7 @@ class HealthReaction(Reaction):
     def _budget(self) -> PodDisruptionBudget:
         return self.world.snapshot.all(PodDisruptionBudget)[self._key]
 
-    def governs(self, budget: PodDisruptionBudget) -> bool:
+    def controls_budget(self, budget: PodDisruptionBudget) -> bool:
         return self._has_operator_numbers and f"{budget.namespace}/{budget.name}" == self._key
 
     def sync(self) -> bool:
@@ -323,7 +325,7 @@ class HealthReaction(Reaction):
             self.disruption.update_namespace(budget.namespace, [replace(budget, spec=spec)])
         return spec != budget.spec
 
-    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
+    def eviction_hold(self, blocked: LivePod) -> OperatorHold | None:
         operator = self.rules.operator
         good_health = self._rule.healthy
         if self._lone_role:
@@ -373,11 +375,11 @@ class FreezeReaction(Reaction):
     def sync(self) -> bool:
         return False
 
-    def governs(self, budget: PodDisruptionBudget) -> bool:
+    def controls_budget(self, budget: PodDisruptionBudget) -> bool:
         selector = budget.spec.selector
         return selector is not None and self.rules.freeze_label in selector.match_labels
 
-    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
+    def eviction_hold(self, blocked: LivePod) -> OperatorHold | None:
         label = self.rules.freeze_label
         return OperatorHold(
             "waits until a critical operation ends",
@@ -404,8 +406,8 @@ class DomainReaction(Reaction):
 
     def __init__(self, simulation: Simulation, resource: Owner, rules: BudgetRules) -> None:
         super().__init__(simulation, resource, rules)
-        assert rules.domains is not None
-        rule = rules.domains
+        assert rules.failure_domain_rule is not None
+        rule = rules.failure_domain_rule
         self._rule = rule
         store = self.world.store
         self._labels_by_workload: dict[Owner, Mapping[str, str]] = {}
@@ -418,7 +420,7 @@ class DomainReaction(Reaction):
                 self._labels_by_workload[owner] = live.pod.labels
 
         all_budgets = self.world.snapshot.all(PodDisruptionBudget).values()
-        governed = [budget for budget in all_budgets if self.governs(budget)]
+        governed = [budget for budget in all_budgets if self.controls_budget(budget)]
         self._blocking_budgets = [budget for budget in governed if budget.name != rule.budget]
         """The budgets that block single failure domains; empty while the default one applies."""
         self._default_budget = next(
@@ -448,7 +450,7 @@ class DomainReaction(Reaction):
         self._swaps_budgets = bool(governed and self._domain_type) and not self._healing
         """Whether the simulation replaces the budgets as the operator would."""
 
-    def governs(self, budget: PodDisruptionBudget) -> bool:
+    def controls_budget(self, budget: PodDisruptionBudget) -> bool:
         labels = (budget.spec.selector or LabelSelector()).match_labels
         has_known_name = f"{budget.name}-".startswith(f"{self._rule.budget}-")
         # Redaction hides the name of a blocking budget, but keeps the keys in its selector.
@@ -509,7 +511,7 @@ class DomainReaction(Reaction):
                     f"{self.rules.operator} lifts budget {rule.budget} for {self._domain_type} "
                     f"{down_domain}, and blocks the other failure domains meanwhile"
                 )
-                self.world.record("operator", live, sentence=sentence)
+                self.world.record_event("operator", live, sentence=sentence)
         self.disruption.update_namespace(self.resource.namespace, changed)
         return True
 
@@ -526,7 +528,7 @@ class DomainReaction(Reaction):
             spec=PodDisruptionBudgetSpec(selector, max_unavailable=max_unavailable),
         )
 
-    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
+    def eviction_hold(self, blocked: LivePod) -> OperatorHold | None:
         operator = self.rules.operator
         awaited = self._awaited_pod()
         if self._healing:

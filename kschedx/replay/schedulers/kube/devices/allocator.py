@@ -107,7 +107,7 @@ class Allocator:
             return SKIP
         missing_input = _find_missing_input(cluster)
         if missing_input is not None:
-            return Prepared(rejects=(missing_input,))
+            return Prepared(rejection_causes=(missing_input,))
         snapshot = cluster.snapshot
         features = features_of(self.release)
         classes = snapshot.all(DeviceClass)
@@ -125,7 +125,7 @@ class Allocator:
                 continue
             problem = next(request_problems(claim, classes, features), None)
             if problem is not None:
-                return Prepared(rejects=(problem,))
+                return Prepared(rejection_causes=(problem,))
             unallocated_claims.append(prepare_wanted_claim(claim, classes, self.release.minor))
 
         # A search depends on the pod itself only through its extended resources.
@@ -226,10 +226,10 @@ class Allocator:
         if isinstance(resources, Cause):
             return (resources,), ()
         wanted = state.unallocated_claims
-        if state.extended is not None:
+        if state.extended_resources is not None:
             if not resources and not state.claims:
                 return (), ()  # the node has the extended resources itself, so no device is needed
-            wanted = (*wanted, state.extended.claim(resources))
+            wanted = (*wanted, state.extended_resources.claim(resources))
 
         chosen: Allocation = ()
         if wanted:
@@ -280,7 +280,9 @@ class Allocator:
                 raise self._cycle_error(with_findings(too_long, state, node)) from None
             return (too_long,), ()
         # From 1.35 on, the scheduler has a separate message for a node with an invalid pool.
-        blames_pools = self.release.minor >= 35 and any(pool.problem for pool in search.pools)
+        blames_pools = self.release.minor >= 35 and any(
+            pool.invalid_reason for pool in search.pools
+        )
         return (NoDevices(claim_keys, resources, state.classes, invalid_pools=blames_pools),), ()
 
     @property
@@ -300,12 +302,12 @@ def _resources_needing_devices(state: PodDevices, node: NodeView) -> tuple[str, 
     Returns a cause instead if an earlier scheduling attempt has left a ResourceClaim for them, or
     if neither the node nor a DeviceClass offers one of them.
     """
-    if state.extended is None:
+    if state.extended_resources is None:
         return ()
-    leftover = state.extended.leftover_claim
+    leftover = state.extended_resources.leftover_claim
     if leftover is not None and leftover.spec.devices.requests:
         return LeftoverClaim(f"{leftover.namespace}/{leftover.name}")
-    return state.extended.needing_devices_on(node)
+    return state.extended_resources.needing_devices_on(node)
 
 
 def _find_missing_input(cluster: ClusterView) -> SnapshotLacks | None:
@@ -316,11 +318,11 @@ def _find_missing_input(cluster: ClusterView) -> SnapshotLacks | None:
     """
     snapshot = cluster.snapshot
     for kind, needed_for in ((ResourceSlice, "the devices of the nodes"), (DeviceClass, "")):
-        if not snapshot.read(kind):
+        if not snapshot.was_read(kind):
             return SnapshotLacks(kind.kind_name, needed_for)
     # Claims in any namespace can hold devices. Unread ones matter where a pod refers to a claim.
     for namespace in cluster.namespaces_with_pods:
-        if not snapshot.read(ResourceClaim, namespace) and any(
+        if not snapshot.was_read(ResourceClaim, namespace) and any(
             pod.pod.spec.resource_claims
             for pods in cluster.pods_in_namespace(namespace).values()
             for pod in pods

@@ -60,7 +60,7 @@ class Share(Record):
     """The amount in units of 10^-9."""
     text: str
     """The amount as a Kubernetes quantity, such as "2Gi"."""
-    allowed: bool = True
+    is_allowed_by_policy: bool = True
     """Whether the `requestPolicy` of the device's capacity allows this amount."""
 
 
@@ -107,7 +107,9 @@ def _share_of_capacity(
         nano, text = _amount_and_text(next(enough, request))
     if nano < 0 and features.rejects_invalid_capacity:
         raise NotCountableError(name, "capacity value is negative")
-    return Share(nano, text, allowed=policy is None or _policy_allows(policy, nano, features))
+    return Share(
+        nano, text, is_allowed_by_policy=policy is None or _policy_allows(policy, nano, features)
+    )
 
 
 def _amount_and_text(quantity: Quantity) -> tuple[int, str]:

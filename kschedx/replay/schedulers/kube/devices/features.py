@@ -21,12 +21,12 @@ class Features(Record):
     """Whether requests can set `adminAccess`. Upstream: DRAAdminAccess."""
     prioritized_list: bool
     """Whether requests can use firstAvailable. Upstream: DRAPrioritizedList."""
-    partitions: bool
+    partitionable_devices: bool
     """Whether devices can consume shared counters, as the partitions of one GPU do.
 
     Upstream: DRAPartitionableDevices.
     """
-    taints: bool
+    device_taints: bool
     """Whether the taints of devices take effect. Upstream: DRADeviceTaints."""
     taint_rules: bool
     """Whether DeviceTaintRules add taints to devices. Upstream: DRADeviceTaintRules."""
@@ -53,7 +53,7 @@ class Features(Record):
     """Whether capacity is counted in thousandths. Upstream: DRAFractionalCapacityRange."""
     node_resources: bool
     """Whether devices can consume node resources. Upstream: DRANodeAllocatableResources."""
-    returns_counters: bool
+    releases_rejected_counters: bool
     """Whether the search gives back a device's shared counters when it rejects the device.
 
     The search reserves the counters before it checks the device's taints and constraints. If false,
@@ -122,14 +122,14 @@ def features_of(release: Release) -> Features:
     if not allocates_optional_operations and minor < 38:
         allocates_optional_operations = None
     # Two behaviours of later releases are also in the patch releases from 1.35.12 and 1.36.8 on.
-    has_backports = (minor == 35 and release.since(35, 12)) or (
-        minor == 36 and release.since(36, 8)
+    has_backports = (minor == 35 and release.is_at_least(35, 12)) or (
+        minor == 36 and release.is_at_least(36, 8)
     )
     return Features(
         admin_access=enabled("DRAAdminAccess"),
         prioritized_list=enabled("DRAPrioritizedList"),
-        partitions=enabled("DRAPartitionableDevices"),
-        taints=enabled("DRADeviceTaints"),
+        partitionable_devices=enabled("DRAPartitionableDevices"),
+        device_taints=enabled("DRADeviceTaints"),
         taint_rules=enabled("DRADeviceTaintRules"),
         binding_conditions=enabled("DRADeviceBindingConditions")
         and enabled("DRAResourceClaimDeviceStatus"),
@@ -139,7 +139,7 @@ def features_of(release: Release) -> Features:
         list_attributes=minor >= 38,
         fractional_capacity=enabled("DRAFractionalCapacityRange"),
         node_resources=minor >= 37 and enabled("DRANodeAllocatableResources"),
-        returns_counters=minor >= 36,
+        releases_rejected_counters=minor >= 36,
         shares_keep_counters=minor >= 37,
         rejects_invalid_capacity=minor >= 37,
         distinct_attribute=minor >= 36,

@@ -58,8 +58,8 @@ _MAX_SEARCH_STEPS: Final = 10_000
 def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
     """Return the cause of a failed device allocation, with details for each request added."""
     wanted = state.unallocated_claims
-    if state.extended is not None and cause.resources:
-        wanted = (*wanted, state.extended.claim(cause.resources))
+    if state.extended_resources is not None and cause.resources:
+        wanted = (*wanted, state.extended_resources.claim(cause.resources))
 
     # This search is prepared but not run, so each request is checked as if it were the only one.
     search = state.new_search(wanted, node, _MAX_SEARCH_STEPS)
@@ -71,7 +71,7 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
             requests += [finder.findings_for(claim_index, request) for request in alternatives]
 
     unusable = [
-        UnusablePool(*pool.id, pool.slice_count, pool.expected_slice_count, pool.problem)
+        UnusablePool(*pool.id, pool.slice_count, pool.expected_slice_count, pool.invalid_reason)
         for pool in search.pools
         if not pool.usable or not pool.devices
     ]
@@ -107,7 +107,7 @@ class _ObstacleFinder:
             request.claim,
             request.full_name,
             request.spec.device_class_name,
-            None if request.takes_all else request.count,
+            None if request.wants_all_devices else request.count,
             request.resource,
             tuple(
                 DeviceGroup(driver, pool, tuple(names), obstacle)
@@ -119,7 +119,7 @@ class _ObstacleFinder:
         self, claim_index: int, request: WantedRequest, device: PublishedDevice
     ) -> DeviceObstacle | None:
         features = self.holdings.features
-        if device.counters and not features.partitions:
+        if device.counters and not features.partitionable_devices:
             return FeatureOff(PARTITIONS_GATE)
         if device.spec.binding_conditions and not features.binding_conditions:
             return FeatureOff("DRADeviceBindingConditions")
@@ -133,7 +133,7 @@ class _ObstacleFinder:
             # These checks can fail for a device in use. The scheduler skips such a device before
             # it runs them, so its search never met this error.
             capacity_obstacle = None
-        taint = untolerated_taint(device, request) if features.taints else None
+        taint = untolerated_taint(device, request) if features.device_taints else None
         return (
             self._in_use_obstacle(claim_index, request, device)
             or capacity_obstacle
@@ -175,7 +175,7 @@ class _ObstacleFinder:
             return CapacityShort(name, canonical_quantity(amounts[name]), None, None)
         for name, share in needed.items():
             available = self.holdings.capacity_left(request, device, name)
-            if not share.allowed or share.nano > available:
+            if not share.is_allowed_by_policy or share.nano > available:
                 total = device.spec.capacity[name].value
                 return CapacityShort(
                     name,
@@ -183,7 +183,7 @@ class _ObstacleFinder:
                     _format_amount(available, total),
                     canonical_quantity(total),
                     self._holder_keys([device]),
-                    refused=not share.allowed,
+                    refused=not share.is_allowed_by_policy,
                 )
         return None
 

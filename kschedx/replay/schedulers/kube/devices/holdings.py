@@ -184,7 +184,7 @@ class Holdings:
         """
         needed = shares_of(request, device, self.features)
         return needed is not None and all(
-            share.allowed and share.nano <= self.capacity_left(request, device, name)
+            share.is_allowed_by_policy and share.nano <= self.capacity_left(request, device, name)
             for name, share in needed.items()
         )
 
@@ -235,20 +235,22 @@ class Holdings:
         request has `allocationMode: All` and a constraint excludes this device.
         """
         features = self.features
-        if (device.counters and not features.partitions) or not self.is_supported(device):
+        if (device.counters and not features.partitionable_devices) or not self.is_supported(
+            device
+        ):
             return False
         # Upstream's order is counters, then taints, then constraints. It matters in the releases
         # that do not give the counters back when a later check fails.
         uses_counters = self.needs_counters(request, device)
         if uses_counters and not self._reserve_counters(device):
             return False
-        is_acceptable = not (features.taints and untolerated_taint(device, request))
+        is_acceptable = not (features.device_taints and untolerated_taint(device, request))
         if is_acceptable and not self._add_to_constraints(claim_index, request, device):
-            if request.takes_all:
+            if request.wants_all_devices:
                 raise AbortedError(ConstraintBlocksAll(request.claim, request.name, str(device)))
             is_acceptable = False
         if not is_acceptable:
-            if uses_counters and features.returns_counters:
+            if uses_counters and features.releases_rejected_counters:
                 self._release_counters(device)
             return False
 
@@ -260,7 +262,7 @@ class Holdings:
         # Only `allocationMode: All` needs this check of the capacity that is left. For other
         # requests, the search has already made it.
         if (
-            request.takes_all
+            request.wants_all_devices
             and features.consumable_capacity
             and not self.has_capacity_for(request, device)
         ):

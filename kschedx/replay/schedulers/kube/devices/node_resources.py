@@ -59,7 +59,7 @@ def check_node_resources(
 
     container_requests = pod_requests(usage.pod_with_overhead, accounting, use_status=False)
     requests = Counter(container_requests) + usage.per_pod
-    pod_level = pod.spec.resources if accounting.pod_level else None
+    pod_level = pod.spec.resources if accounting.uses_pod_level_resources else None
     if pod_level is not None:
         # Pod-level resources must cover the containers and the devices, and then replace their sum.
         limits = Counter(pod_limits(usage.pod_with_overhead, accounting)) + usage.per_pod

@@ -50,10 +50,10 @@ def claims_of(pod: Pod, snapshot: Snapshot) -> list[ResourceClaim]:
         key = f"{pod.namespace}/{name}"
         claim = snapshot.get(ResourceClaim, key)
         if claim is None:
-            if snapshot.read(ResourceClaim, pod.namespace):
+            if snapshot.was_read(ResourceClaim, pod.namespace):
                 raise UnusableError(DeviceClaimNotFound(key))
             # The claims of this namespace were not read, so the claim may well exist.
-            raise UnusableError(SnapshotLacks.named(ResourceClaim.__name__, key))
+            raise UnusableError(SnapshotLacks.for_object(ResourceClaim.__name__, key))
         if claim.metadata.deletion_timestamp is not None:
             raise UnusableError(DeviceClaimBeingDeleted(key))
         is_from_template = entry.resource_claim_name is None

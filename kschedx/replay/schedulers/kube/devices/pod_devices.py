@@ -182,7 +182,7 @@ class PodDevices(Record, eq=False, dict=True):
     """The pod's claims that are not allocated yet."""
     allocated_claims: tuple[AllocatedClaim, ...]
     """The pod's claims that are already allocated."""
-    extended: ExtendedResources | None
+    extended_resources: ExtendedResources | None
     """The pod's extended resources; None if no DeviceClass provides any of them."""
     features: Features
     inventory: Inventory
@@ -270,5 +270,7 @@ class PodDevices(Record, eq=False, dict=True):
 
         if qualifying := unavailable & unused_by_others:
             return tuple(sorted(qualifying))
-        leftover = self.extended.leftover_claim if self.extended is not None else None
+        leftover = (
+            self.extended_resources.leftover_claim if self.extended_resources is not None else None
+        )
         return () if leftover is None else (f"{leftover.namespace}/{leftover.name}",)

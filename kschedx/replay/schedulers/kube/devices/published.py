@@ -179,7 +179,7 @@ class DevicePool(Record, eq=False):
     """The number of the pool's ResourceSlices that were found."""
     expected_slice_count: int = 0
     """The number of ResourceSlices that the driver declares for the pool."""
-    problem: str = ""
+    invalid_reason: str = ""
     """The reason why the pool is invalid; empty if it is valid."""
 
     @property
@@ -188,7 +188,7 @@ class DevicePool(Record, eq=False):
 
     @property
     def usable(self) -> bool:
-        return not self.incomplete and not self.problem
+        return not self.incomplete and not self.invalid_reason
 
 
 class _Slice(Record, eq=False):
@@ -264,7 +264,7 @@ class Inventory:
 
     def ignored_pools(self, node: NodeView) -> Iterator[PoolId]:
         """Yield the node's pools that are ignored because DRAPartitionableDevices is off."""
-        if self.features.partitions:
+        if self.features.partitionable_devices:
             return
         pool_ids: set[PoolId] = set()
         for slice_ in self._multi_node_slices:
@@ -303,7 +303,7 @@ class Inventory:
 
         It ignores slices that need a disabled feature, such as partitionable devices.
         """
-        if not self.features.partitions:
+        if not self.features.partitionable_devices:
             # With `separate_counters`, a slice holds either counters or devices, never both.
             has_only_counters = slice_.has_counters and self.features.separate_counters
             if has_only_counters or slice_.spec.per_device_node_selection is not None:
@@ -318,7 +318,7 @@ class Inventory:
         if (
             slice_.has_counters
             and self.features.counters_apply_to_all_nodes
-            and self.features.partitions
+            and self.features.partitionable_devices
         ):
             return True
         if spec.node_name or spec.all_nodes or spec.node_selector is not None:
@@ -354,14 +354,14 @@ class Inventory:
                     pool_id, slice_count=len(all_slices), expected_slice_count=expected
                 )
 
-        if not self.features.partitions:
+        if not self.features.partitionable_devices:
             devices = _devices_in(node_slices)
             return DevicePool(
                 pool_id,
                 devices,
                 slice_count=len(all_slices),
                 expected_slice_count=expected,
-                problem=_duplicate_device_error(devices),
+                invalid_reason=_duplicate_device_error(devices),
             )
 
         # With partitionable devices, the pool's shared counters and the devices that consume them

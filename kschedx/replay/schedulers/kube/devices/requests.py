@@ -81,7 +81,7 @@ class WantedRequest(Record, eq=False, dict=True):
         return (self.parent, self.name) if self.parent else (self.name, "")
 
     @property
-    def takes_all(self) -> bool:
+    def wants_all_devices(self) -> bool:
         """Whether the request has `allocationMode: All`, and so needs every matching device."""
         return self.spec.allocation_mode == ALL_DEVICES
 

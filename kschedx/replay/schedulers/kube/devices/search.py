@@ -183,7 +183,7 @@ class DeviceSearch:
                 raise AbortedError(
                     RequestNotSupported(request.claim, request.name, "DRAAdminAccess")
                 )
-            if request.takes_all:
+            if request.wants_all_devices:
                 # Before 1.36 (no `tries_each_set_once`), the second subrequest gets the cached
                 # selector results of the first.
                 cache_index = index if self.features.tries_each_set_once else max(index - 1, 0)
@@ -229,7 +229,7 @@ class DeviceSearch:
             return self.holdings.has_capacity_for(request, device)
         needed = shares_of(request, device, self.features, device.spec.name)
         return needed is not None and all(
-            share.allowed and share.nano <= device.capacities[name]
+            share.is_allowed_by_policy and share.nano <= device.capacities[name]
             for name, share in needed.items()
         )
 
@@ -343,7 +343,9 @@ class DeviceSearch:
         self._count_steps()
         if self.holdings.is_busy(claim_index, request, device):
             return False
-        if not request.takes_all:  # the devices of a request for all were selected in `prepare`
+        if (
+            not request.wants_all_devices
+        ):  # the devices of a request for all were selected in `prepare`
             if not self.selects(request, device):
                 return False
             if self.features.consumable_capacity and not self.holdings.has_capacity_for(
@@ -395,7 +397,7 @@ class DeadEnds:
         # A state's key holds only which devices are chosen. In some releases more than that
         # matters: rejected devices keep their counters, or the order of the choices counts.
         features = holdings.features
-        leaks_counters = features.partitions and not features.returns_counters
+        leaks_counters = features.partitionable_devices and not features.releases_rejected_counters
         has_distinct = any(spec.distinct_attribute is not None for spec in constraints)
         depends_on_order = has_distinct and not features.distinct_compares_all
         self._can_cache = not leaks_counters and not depends_on_order
@@ -442,7 +444,11 @@ class DeadEnds:
         The key is the device itself if no other device can be assumed to behave the same.
         """
         holdings = self._holdings
-        if device.counters or device.shared or any(request.takes_all for request in self._requests):
+        if (
+            device.counters
+            or device.shared
+            or any(request.wants_all_devices for request in self._requests)
+        ):
             return device
         try:
             is_allocated = holdings.is_allocated(device)

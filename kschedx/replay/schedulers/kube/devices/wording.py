@@ -19,12 +19,12 @@ _NOT_AVAILABLE_TEXT: Final = "resourceclaim not available on the node"
 
 
 def _search_too_long_text(cause: devices.SearchTooLong, release: Release) -> str:
-    where = f"node {cause.node}: " if release.since(36) else ""
+    where = f"node {cause.node}: " if release.is_at_least(36) else ""
     return f"{where}timed out trying to allocate devices"
 
 
 def _claim_not_owned_text(cause: devices.DeviceClaimOfAnotherPod, release: Release) -> str:
-    if release.since(36):
+    if release.is_at_least(36):
         return f"ResourceClaim {cause.claim} was not created for Pod {cause.pod} (Pod is not owner)"
     return f"ResourceClaim {cause.claim} was not created for pod {cause.pod} (pod is not owner)"
 
@@ -49,7 +49,7 @@ def _selector_error_text(cause: devices.SelectorFailed, release: Release) -> str
         return f"{owner}: selector #{cause.selector}: CEL compile error: {cause.error}"
     device = ""
     error = cause.error
-    if release.since(37):
+    if release.is_at_least(37):
         # From 1.37 on, the message names the device, and may add a hint to the error.
         from kschedx.model.cel.errors import add_missing_key_hint
 

@@ -80,11 +80,11 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
             seconds_in_duration(parsed.binding_timeout),
         )
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         # Each pod may have its own claims, made from a template, so pods cannot share a result.
         return Reads.NAME if pod.pod.spec.resource_claims else Reads.SPEC
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
         if pod.pod.spec.resource_claims:
             return True
         # The devices behind an extended resource are counted in claims too, and not on the node.
@@ -117,11 +117,11 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         try:
             claims = claims_of(pod.pod, cluster.snapshot)
         except UnusableError as error:
-            return Prepared(rejects=(error.cause,))
+            return Prepared(rejection_causes=(error.cause,))
         if not (claims or may_use_device_class):
             return SKIP  # no entry of `spec.resourceClaims` has turned out to need a claim
         if gates := self.release.unreplayed_device_gates:
-            return Prepared(rejects=(NotModelled(f"the feature gate {gates[0]}"),))
+            return Prepared(rejection_causes=(NotModelled(f"the feature gate {gates[0]}"),))
         return self._allocator.prepare(pod, cluster, claims)
 
     @cached_property
@@ -151,7 +151,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         state: PodDevices | None = self.prepare(pod, cluster).state
         if state is None or not state.unallocated_claims:
             return None
-        if state.allocated_claims and not self.release.since(35, 12):
+        if state.allocated_claims and not self.release.is_at_least(35, 12):
             # Older releases fail to score a pod that has both allocated and unallocated claims.
             raise CycleError(
                 f'running Score plugins: plugin "{self.name}" failed with: number of allocations '

@@ -60,7 +60,7 @@ class ImageLocality(KubePlugin, ScorePlugin):
 
     name: ClassVar[str] = "ImageLocality"
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
     def prepare_score(
@@ -99,7 +99,7 @@ def _locate_images(
 
     sizes: dict[str, int] = {}
     nodes_by_image: dict[str, set[str]] = {}
-    nodes_with_an_image = cluster.grouped(_group_if_has_image, listed_names).get(True, ())
+    nodes_with_an_image = cluster.group_nodes(_group_if_has_image, listed_names).get(True, ())
     for node_name in sorted(nodes_with_an_image):
         for image in cluster.nodes[node_name].node.status.images:
             for listed_name in listed_names.intersection(image.names):
@@ -116,5 +116,5 @@ def _locate_images(
 
 
 def _group_if_has_image(images: frozenset[str], node: NodeView) -> tuple[bool, ...]:
-    """Return a node's groups for `ClusterView.grouped`: (True,) if it has one of the images."""
+    """Return a node's groups for `ClusterView.group_nodes`: (True,) if it has one of the images."""
     return () if images.isdisjoint(node.image_names) else (True,)

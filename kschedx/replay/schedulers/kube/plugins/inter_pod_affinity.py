@@ -81,7 +81,7 @@ class IncomingTerm(Record):
             cluster.namespaces_with_pods if self.namespaces is None else sorted(self.namespaces)
         )
         for namespace in namespaces:
-            for node_name, pods in cluster.select(namespace, self.term.selector).items():
+            for node_name, pods in cluster.select_pods(namespace, self.term.selector).items():
                 for pod in pods:
                     yield pod, cluster.nodes[node_name]
 
@@ -116,14 +116,14 @@ def _resolve_namespaces(term: AffinityTerm, cluster: ClusterView, release: Relea
         return IncomingTerm(term, term.namespaces)
     # Releases without the fix also test the selector against an empty set of labels, whatever the
     # other pod's namespace is. NotIn and DoesNotExist match that, and so match every namespace.
-    has_fix = release.since(release.minor, NAMESPACE_SELECTOR_FIXED_IN.get(release.minor, 0))
+    has_fix = release.is_at_least(release.minor, NAMESPACE_SELECTOR_FIXED_IN.get(release.minor, 0))
     if selector.empty or (not has_fix and selector.matches({})):
         return IncomingTerm(term, None)
     namespaces = cluster.snapshot.all(Namespace).values()
     names = {
         namespace.name for namespace in namespaces if selector.matches(namespace.metadata.labels)
     }
-    lacks_namespaces = not cluster.snapshot.read(Namespace)
+    lacks_namespaces = not cluster.snapshot.was_read(Namespace)
     return IncomingTerm(term, term.namespaces | names, lacks_namespaces)
 
 
@@ -156,7 +156,7 @@ class _AffinityState(Record):
 
     @classmethod
     def of(cls, pod: PodView, cluster: ClusterView, release: Release) -> Self:
-        has_namespaces = cluster.snapshot.read(Namespace)
+        has_namespaces = cluster.snapshot.was_read(Namespace)
         affinity_terms = _incoming_terms(pod.affinity.required, cluster, release)
         anti_terms = _incoming_terms(pod.affinity.required_anti, cluster, release)
         namespace_labels = cluster.namespace_labels(pod.namespace) if has_namespaces else None
@@ -430,10 +430,10 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
             raise invalid_args_error(cls.name, problem)
         return cls(release, weight, parsed.ignore_preferred_terms_of_existing_pods)
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
         return pod.has_affinity or any(cluster.pods_that_may_repel(pod))
 
     def topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
@@ -459,21 +459,21 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
             current_text = pod.affinity.error_message(CURRENT_WORDING_MINOR)
             release_text = pod.affinity.error_message(self.release.minor)
             old_text = "" if release_text == current_text else release_text
-            return Prepared(rejects=(AffinityUnreadable(current_text, old_text),))
+            return Prepared(rejection_causes=(AffinityUnreadable(current_text, old_text),))
         state = _AffinityState.of(pod, cluster, self.release)
         return Prepared(state) if state.can_reject_nodes else SKIP
 
     def filter(self, state: _AffinityState, node: NodeView) -> Iterable[Cause]:
         return state.problems(node.labels) if state.may_exclude(node.labels) else ()
 
-    def alike_nodes(
+    def group_equivalent_nodes(
         self, state: _AffinityState, cluster: ClusterView
     ) -> Iterable[Sequence[NodeView]]:
         """Return the nodes that may be rejected, grouped by their topology domains."""
         pod_keys = (term.topology_key for term in (*state.affinity_terms, *state.anti_terms))
         uncertain_keys = (key for key, _ in state.perhaps_repelling)
         keys = tuple(sorted({*pod_keys, *state.repelling.keys, *uncertain_keys}))
-        groups = cluster.index.by_labels(keys)
+        groups = cluster.node_index.by_labels(keys)
         if state.may_exclude_any or len(keys) > 1:
             return groups.values()
         # With anti-affinity by one key, only the domains with a conflicting pod can be rejected.

@@ -130,8 +130,8 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         # If the terms name their nodes, as those of a DaemonSet's pod do, only these are filtered.
         nodes = _named_nodes(rules) if rules is not None else None
         if nodes is not None and not nodes:  # each term demands names that exclude each other
-            return Prepared(required, rejects=(AffinityTermsConflict(),))
-        return Prepared(required, nodes=nodes)
+            return Prepared(required, rejection_causes=(AffinityTermsConflict(),))
+        return Prepared(required, allowed_nodes=nodes)
 
     def filter(self, state: RequiredNodeAffinity, node: NodeView) -> Iterator[Cause]:
         added = self.added_required
@@ -146,14 +146,14 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         added_terms = self.added_required or ()
         return replace(state, terms=(*pod_terms, *added_terms)).label_keys
 
-    def alike_nodes(
+    def group_equivalent_nodes(
         self, state: RequiredNodeAffinity, cluster: ClusterView
     ) -> Iterable[Sequence[NodeView]]:
         """Group the nodes by the labels that `filter` reads, so that one per group is filtered."""
         keys = self.deciding_labels(state)
         if not keys:  # no labels to group by, so each node is a group of its own
-            return cluster.index.one_per_group
-        return cluster.index.by_labels(tuple(sorted(keys))).values()
+            return cluster.node_index.one_per_group
+        return cluster.node_index.by_labels(tuple(sorted(keys))).values()
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]

@@ -32,7 +32,7 @@ class NodeName(KubePlugin, NodeFilter):
             return SKIP
         if self.release.minor >= self.prefilter_since:
             # PreFilter names the only node to check, so the others are never filtered.
-            return Prepared(node_name, nodes=frozenset((node_name,)))
+            return Prepared(node_name, allowed_nodes=frozenset((node_name,)))
         return Prepared(node_name)
 
     def filter(self, state: str, node: NodeView) -> Iterator[Cause]:

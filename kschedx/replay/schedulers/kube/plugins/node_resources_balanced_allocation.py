@@ -70,7 +70,7 @@ class NodeResourcesBalancedAllocation(KubePlugin, ScorePlugin):
             raise invalid_args_error(cls.name, "a resource is named twice")
         return cls(release, resources)
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
     def prepare_score(

@@ -75,7 +75,7 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
         if not self.release.enabled("SidecarContainers") and any(
             container.restartable for container in pod.pod.spec.init_containers
         ):
-            return Prepared(rejects=(SidecarsDisabled(),))
+            return Prepared(rejection_causes=(SidecarsDisabled(),))
         requests = pod.spec_requests
         names = [name for name in (CPU, MEMORY, EPHEMERAL_STORAGE) if name in requests]
         names += sorted(
@@ -101,7 +101,7 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
             total = allocatable.get(name, 0)
             used = requested.get(name, 0)
             free = total - used
-            if free < 0 and not self.release.since(38):
+            if free < 0 and not self.release.is_at_least(38):
                 free = wrap_int64(free)  # until 1.37, sums overflow at 64 bits
             if amount <= free:
                 continue
@@ -116,9 +116,11 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
             causes.append(InsufficientResource(name, amount, used, total, preemptible))
         return causes
 
-    def alike_nodes(self, state: Requests, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+    def group_equivalent_nodes(
+        self, state: Requests, cluster: ClusterView
+    ) -> Iterable[Sequence[NodeView]]:
         """Group the nodes with equal resources and requests, so that one per group is filtered."""
-        return cluster.index.by_load
+        return cluster.node_index.by_load
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]

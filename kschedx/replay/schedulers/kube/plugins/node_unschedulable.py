@@ -38,6 +38,8 @@ class NodeUnschedulable(KubePlugin, NodeFilter):
         """Return the node labels that `filter` reads: none, since only the cordon matters."""
         return frozenset()
 
-    def alike_nodes(self, state: None, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+    def group_equivalent_nodes(
+        self, state: None, cluster: ClusterView
+    ) -> Iterable[Sequence[NodeView]]:
         """Group the nodes with equal taints and cordon, so that one per group is filtered."""
-        return cluster.index.by_taints
+        return cluster.node_index.by_taints

@@ -141,15 +141,15 @@ class AttachableVolumes:
             return FailingVolume("PersistentVolumeClaim had no name")
         claim = self._snapshot.get(PersistentVolumeClaim, key)
         if claim is None:
-            if not self._snapshot.read(PersistentVolumeClaim, pod.namespace):
-                return SnapshotLacks.named("PersistentVolumeClaim", key)
+            if not self._snapshot.was_read(PersistentVolumeClaim, pod.namespace):
+                return SnapshotLacks.for_object("PersistentVolumeClaim", key)
             return ClaimMissing(key)
         is_ephemeral = volume.persistent_volume_claim is None
         if is_ephemeral and not is_claim_made_for(claim, pod):
             return FailingVolume(scheduler_message(ClaimOfAnotherPod(key, pod.key), self._release))
         bound_to = claim.spec.volume_name
-        if bound_to and not self._snapshot.read(PersistentVolume):
-            return SnapshotLacks.named("PersistentVolume", bound_to)
+        if bound_to and not self._snapshot.was_read(PersistentVolume):
+            return SnapshotLacks.for_object("PersistentVolume", bound_to)
         existing = self._snapshot.get(PersistentVolume, bound_to) if bound_to else None
         if existing is None:
             return self._placeholder_for_claim(key, storage_class_name(claim))
@@ -163,8 +163,8 @@ class AttachableVolumes:
         """
         if not class_name:
             return None
-        if not self._snapshot.read(StorageClass):
-            return SnapshotLacks.named("StorageClass", class_name)
+        if not self._snapshot.was_read(StorageClass):
+            return SnapshotLacks.for_object("StorageClass", class_name)
         storage_class = self._snapshot.get(StorageClass, class_name)
         if storage_class is None or storage_class.provisioner in NEVER_MIGRATED:
             return None
@@ -216,7 +216,7 @@ def _attached_by_node(snapshot: Snapshot) -> Mapping[str, set[VolumeId]]:
         volume = snapshot.get(PersistentVolume, name)
         if volume is not None and volume.spec.csi is not None:
             by_node[spec.node_name].add((spec.attacher, volume.spec.csi.volume_handle))
-        elif not snapshot.read(PersistentVolume):
+        elif not snapshot.was_read(PersistentVolume):
             # The handle is unknown, but the attachment still counts, under a made-up handle.
             by_node[spec.node_name].add((spec.attacher, f"volume {name}"))
     return by_node
@@ -290,10 +290,10 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         attached: Mapping[str, set[VolumeId]] = {}
         anywhere: frozenset[VolumeId] | None = frozenset()
         # From 1.32 on, a volume also counts while it is attached to a node where no pod uses it.
-        if self.release.minor >= 32 and snapshot.read(CSINode):
-            if snapshot.read(VolumeAttachment):
+        if self.release.minor >= 32 and snapshot.was_read(CSINode):
+            if snapshot.was_read(VolumeAttachment):
                 attached = _attached_by_node(snapshot)
-            elif snapshot.read(PersistentVolume):
+            elif snapshot.was_read(PersistentVolume):
                 anywhere = _attachable_anywhere(cluster, volumes)
             else:
                 anywhere = None  # nothing shows which volumes may still be attached
@@ -301,8 +301,8 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             VolumeLimitsState(
                 wanted,
                 volumes,
-                snapshot.all(CSINode) if snapshot.read(CSINode) else None,
-                snapshot.all(CSIDriver) if snapshot.read(CSIDriver) else None,
+                snapshot.all(CSINode) if snapshot.was_read(CSINode) else None,
+                snapshot.all(CSIDriver) if snapshot.was_read(CSIDriver) else None,
                 attached,
                 anywhere,
             )

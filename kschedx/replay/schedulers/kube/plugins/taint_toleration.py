@@ -53,9 +53,11 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
         """Return the node labels that `filter` reads: none, since only the taints matter."""
         return frozenset()
 
-    def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+    def group_equivalent_nodes(
+        self, state: Any, cluster: ClusterView
+    ) -> Iterable[Sequence[NodeView]]:
         """Group the nodes with equal taints, so that one per group is filtered."""
-        return cluster.index.by_taints
+        return cluster.node_index.by_taints
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]

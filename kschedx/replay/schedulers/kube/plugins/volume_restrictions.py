@@ -87,11 +87,15 @@ class VolumeRestrictions(KubePlugin, ClaimFilter):
         for name in names:
             key = f"{pod.namespace}/{name}"
             claim = cluster.snapshot.get(PersistentVolumeClaim, key)
-            if claim is None and not cluster.snapshot.read(PersistentVolumeClaim, pod.namespace):
+            if claim is None and not cluster.snapshot.was_read(
+                PersistentVolumeClaim, pod.namespace
+            ):
                 # The claims of this namespace were not read, so the result is unknown.
-                return Prepared(rejects=(SnapshotLacks.named("PersistentVolumeClaim", key),))
+                return Prepared(
+                    rejection_causes=(SnapshotLacks.for_object("PersistentVolumeClaim", key),)
+                )
             if claim is None:
-                return Prepared(rejects=(ClaimNotFound(key),))
+                return Prepared(rejection_causes=(ClaimNotFound(key),))
             if READ_WRITE_ONCE_POD in claim.spec.access_modes:
                 exclusive.add(name)
         users = _find_claim_users(pod.namespace, exclusive, cluster)

@@ -63,7 +63,7 @@ class VolumeZoneState(Record):
     """The zone and region labels of the pod's volumes, or the causes that reject every node."""
 
     volume_labels: tuple[_VolumeLabel, ...] = ()
-    rejects: tuple[Cause, ...] = ()
+    rejection_causes: tuple[Cause, ...] = ()
 
 
 def _topology_labels(claim_key: str, volume: PersistentVolume) -> Iterator[_VolumeLabel]:
@@ -98,15 +98,17 @@ class VolumeZone(KubePlugin, ClaimFilter):
             if isinstance(result, Cause):
                 # The cause is also in the state: if a profile disables the PreFilter, `filter`
                 # must reject every node for it.
-                return Prepared(VolumeZoneState(rejects=(result,)), rejects=(result,))
+                return Prepared(
+                    VolumeZoneState(rejection_causes=(result,)), rejection_causes=(result,)
+                )
             if result is not None:
                 volume_labels.extend(_topology_labels(claim_key, result))
         return Prepared(VolumeZoneState(tuple(volume_labels))) if volume_labels else SKIP
 
     def filter(self, state: VolumeZoneState, node: NodeView) -> Iterable[Cause]:
         labels = node.labels
-        if state.rejects:
-            return state.rejects
+        if state.rejection_causes:
+            return state.rejection_causes
         if not any(label in labels for label in LABELS):
             return ()  # upstream accepts a node without any zone or region label
         causes = []
@@ -136,17 +138,17 @@ def _bound_volume(key: str, cluster: ClusterView) -> PersistentVolume | Cause | 
     snapshot = cluster.snapshot
     claim = snapshot.get(PersistentVolumeClaim, key)
     if claim is None:
-        if not snapshot.read(PersistentVolumeClaim, key.partition("/")[0]):
-            return SnapshotLacks.named("PersistentVolumeClaim", key)
+        if not snapshot.was_read(PersistentVolumeClaim, key.partition("/")[0]):
+            return SnapshotLacks.for_object("PersistentVolumeClaim", key)
         return ClaimNotFound(key)
     name = claim.spec.volume_name
     if not name:
-        if claim.uses_default_class and not snapshot.read(StorageClass):
+        if claim.uses_default_class and not snapshot.was_read(StorageClass):
             # The claim names no class, and the snapshot cannot show whether there is a default.
-            return SnapshotLacks.named("StorageClass", "that is the default")
+            return SnapshotLacks.for_object("StorageClass", "that is the default")
         return _unbound_claim_cause(key, storage_class_name(claim), cluster)
-    if not snapshot.read(PersistentVolume):
-        return SnapshotLacks.named("PersistentVolume", name)
+    if not snapshot.was_read(PersistentVolume):
+        return SnapshotLacks.for_object("PersistentVolume", name)
     return snapshot.get(PersistentVolume, name) or VolumeNotFound(key, name)
 
 
@@ -154,8 +156,8 @@ def _unbound_claim_cause(key: str, class_name: str, cluster: ClusterView) -> Cau
     """Return the cause that an unbound claim gives; None if it may wait for its first pod."""
     if not class_name:
         return ClaimWithoutClass(key)
-    if not cluster.snapshot.read(StorageClass):
-        return SnapshotLacks.named("StorageClass", class_name)
+    if not cluster.snapshot.was_read(StorageClass):
+        return SnapshotLacks.for_object("StorageClass", class_name)
     storage_class = cluster.snapshot.get(StorageClass, class_name)
     if storage_class is None:
         return StorageClassNotFound(key, class_name)

@@ -68,9 +68,9 @@ def find_unusable_claim(pod: PodView, snapshot: Snapshot) -> Cause | None:
     """
     for key, claim in claims_of(pod, snapshot):
         if claim is None:
-            if snapshot.read(PersistentVolumeClaim, pod.namespace):
+            if snapshot.was_read(PersistentVolumeClaim, pod.namespace):
                 return ClaimNotFound(key)
-            return SnapshotLacks.named("PersistentVolumeClaim", key)
+            return SnapshotLacks.for_object("PersistentVolumeClaim", key)
         if claim.metadata.deletion_timestamp is not None:
             return ClaimBeingDeleted(key)
     return None
@@ -114,7 +114,7 @@ class CheckVolumeBinding(ClaimFilter):
                 )
             elif (terms := volume_node_affinity(volume)) is not None:
                 claims.bound.append((key, volume.name, terms))
-        if waiting and not snapshot.read(PersistentVolume):
+        if waiting and not snapshot.was_read(PersistentVolume):
             claims.problems_on_all_nodes.append(
                 SnapshotLacks("PersistentVolume", "volumes for unbound claims")
             )
@@ -122,7 +122,7 @@ class CheckVolumeBinding(ClaimFilter):
             finder = VolumeMatcher(snapshot.all(PersistentVolume).values(), minor=11)
             # Upstream lets the smallest claim choose its volume first.
             waiting.sort(key=lambda claim: storage_nano(claim.spec.resources.requests))
-            claims.waiting = [(claim, finder.matches(claim)) for claim in waiting]
+            claims.waiting = [(claim, finder.matching_volumes(claim)) for claim in waiting]
         if claims == ClaimRequirements():  # no claim restricts the choice of node
             return SKIP
         return Prepared(claims)
@@ -146,8 +146,8 @@ def _unbound_claim_problem(
 ) -> Cause | None:
     """Return why an unbound claim blocks its pod, or None for a WaitForFirstConsumer claim."""
     class_name = storage_class_name(claim)
-    if not snapshot.read(StorageClass) and (class_name or claim.uses_default_class):
-        return SnapshotLacks.named("StorageClass", class_name or "that is the default")
+    if not snapshot.was_read(StorageClass) and (class_name or claim.uses_default_class):
+        return SnapshotLacks.for_object("StorageClass", class_name or "that is the default")
     storage_class = snapshot.get(StorageClass, class_name) if class_name else None
     if storage_class is not None and storage_class.volume_binding_mode is None:
         return BindingModeNotSet(class_name)
@@ -158,9 +158,9 @@ def _unbound_claim_problem(
 
 def _missing_volume_cause(key: str, volume: str, snapshot: Snapshot) -> Cause:
     """Return the cause for the claim `key`, whose bound volume is not in the snapshot."""
-    if snapshot.read(PersistentVolume):
+    if snapshot.was_read(PersistentVolume):
         return VolumeNotFound(key, volume)
-    return SnapshotLacks.named("PersistentVolume", volume)
+    return SnapshotLacks.for_object("PersistentVolume", volume)
 
 
 def _no_volume_cause(claim: PersistentVolumeClaim, matches: MatchingVolumes) -> NoVolumeToBind:
@@ -168,7 +168,7 @@ def _no_volume_cause(claim: PersistentVolumeClaim, matches: MatchingVolumes) -> 
         f"{claim.namespace}/{claim.name}",
         storage_class_name(claim),
         storage_bytes(claim.spec.resources.requests),
-        volumes=matches.of_class,
+        volumes=matches.class_volume_count,
         suitable=len(matches.free),
         reserved=matches.reserved[0].name if matches.reserved else "",
     )

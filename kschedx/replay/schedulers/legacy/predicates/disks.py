@@ -161,9 +161,9 @@ class MaxVolumeCount(ClaimFilter):
                 yield CountedVolume(disk, by_claim=False)
             return
         unread = ""
-        if claim is None and not snapshot.read(PersistentVolumeClaim, key.partition("/")[0]):
+        if claim is None and not snapshot.was_read(PersistentVolumeClaim, key.partition("/")[0]):
             unread = PersistentVolumeClaim.__name__
-        elif volume_name and not snapshot.read(PersistentVolume):
+        elif volume_name and not snapshot.was_read(PersistentVolume):
             unread = PersistentVolume.__name__
         yield CountedVolume(key, by_claim=True, unread_kind=unread)
 

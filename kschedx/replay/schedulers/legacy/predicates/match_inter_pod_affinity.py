@@ -162,10 +162,10 @@ class MatchInterPodAffinity(FilterPlugin):
 
     name: ClassVar[str] = "MatchInterPodAffinity"
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
         """Return whether pods on other nodes can decide if this pod fits a node."""
         return pod.has_affinity or any(
             (not term.namespaces or pod.namespace in term.namespaces)
@@ -189,7 +189,7 @@ class MatchInterPodAffinity(FilterPlugin):
 
         affinity = pod.affinity
         # A nominated pod is added to its node later, and its anti-affinity then counts too.
-        nominated = (other for pods in cluster.nominated.values() for other in pods)
+        nominated = (other for pods in cluster.nominated_pods.values() for other in pods)
         predicate_applies = (
             repelling
             or affinity.required

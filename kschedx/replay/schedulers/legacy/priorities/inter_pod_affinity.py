@@ -59,7 +59,7 @@ class InterPodAffinity(Record, PriorityFunction):
 
         # Replicas have equal terms, so each set of terms is matched against the pod only once.
         cache: dict[tuple[AffinityTerms, str], list[tuple[str, int]]] = {}
-        for node in cluster.affinity_nodes:
+        for node in cluster.nodes_with_affinity_pods:
             for other in node.pods_with_affinity:
                 cache_key = (other.affinity, other.namespace)
                 if cache_key not in cache:

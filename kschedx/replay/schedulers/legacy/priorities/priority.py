@@ -22,5 +22,5 @@ class PriorityFunction(ScorePlugin):
     The score never depends on the pod's name.
     """
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         return Reads.SPEC

@@ -62,7 +62,7 @@ def _build_agenda(session: Session) -> Agenda:
         # gate is included, because Volcano removes that gate once the queue has room for the task.
         waiting = [
             task
-            for task in job.pending()
+            for task in job.pending_tasks()
             if not task.best_effort and (not task.gated or task.only_queue_gate)
         ]
         if waiting:
@@ -84,7 +84,7 @@ def _allocate_tasks(session: Session, job: JobInfo, tasks: Heap[Task]) -> Statem
     queue = session.queues[job.queue]
     while tasks:
         task = tasks.pop()
-        cause = session.allocatable(queue, task)
+        cause = session.why_not_allocatable(queue, task)
         if cause is not None:
             session.queue_refusals[task.uid] = cause
             continue
@@ -115,7 +115,7 @@ def _try_task(
     session: Session, statement: Statement, task: Task, search: NodeSearch
 ) -> FitErrors | None:
     """Place the task on a node, or return why it fits none. Its nominated node is tried first."""
-    rejection = session.pre_predicate(task)
+    rejection = session.pre_predicate_rejection(task)
     if rejection is not None:
         return FitErrors.on_all_nodes(session.nodes, rejection)
     nominated = session.nodes.get(task.view.pod.status.nominated_node_name)
@@ -164,7 +164,7 @@ def _can_still_start(job: JobInfo, errors: dict[str, FitErrors]) -> bool:
     failed_roles = {job.tasks[uid].role for uid in errors}
     if job.min_available < job.role_minimum_sum:
         # Volcano ignores the roles' minimums if their sum exceeds the job's minimum.
-        still_possible = sum(task.role not in failed_roles for task in job.pending())
+        still_possible = sum(task.role not in failed_roles for task in job.pending_tasks())
         return job.ready_count + still_possible >= job.min_available
     for role in failed_roles:
         ready_count = sum(

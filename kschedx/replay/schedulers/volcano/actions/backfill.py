@@ -24,14 +24,14 @@ def backfill(session: Session) -> None:
 
     It checks neither the queue's share of the cluster nor the node's free resources.
     """
-    search = NodeSearch(session, Session.predicate)
+    search = NodeSearch(session, Session.predicate_rejections)
     # The order is fixed in advance, so the placements below do not affect it.
     for task in list(_tasks_to_backfill(session)):
         job = task.job
         if job is None:
             continue
         errors = session.fit_errors.setdefault(job.key, {})
-        rejection = session.pre_predicate(task)
+        rejection = session.pre_predicate_rejection(task)
         if rejection is not None:
             errors[task.uid] = FitErrors.on_all_nodes(session.nodes, rejection)
             continue
@@ -57,7 +57,7 @@ def _tasks_to_backfill(session: Session) -> Iterator[Task]:
     for job in session.jobs.values():
         if session.skips_job(job):
             continue
-        waiting = [task for task in job.pending() if task.best_effort and not task.gated]
+        waiting = [task for task in job.pending_tasks() if task.best_effort and not task.gated]
         # An earlier action may have "pipelined" such a task, so that it waits for room on a node.
         # Backfill drops that reservation and places the task anew.
         for task in list(job.by_status[TaskStatus.PIPELINED].values()):

@@ -7,8 +7,8 @@ default, the highest-scoring node on which evictions help is taken. With
 enableTopologyAwarePreemption, the action instead compares dry runs on several nodes, like
 kube-scheduler.
 
-The session's `allocatable` (for the task's queue), `pre_predicate` (for all nodes at once) and
-`predicate` (for one node) return the reasons against a task. None or () means that there are none.
+The session's `why_not_allocatable` (for the task's queue), `pre_predicate_rejection` (for all nodes at once) and
+`predicate_rejections` (for one node) return the reasons against a task. None or () means that there are none.
 
 Upstream: pkg/scheduler/actions/preempt/preempt.go, with topologyAwarePreempt (v1.15).
 Differences: network topologies and sub-jobs are not modelled. The dry runs begin at the first node;
@@ -75,7 +75,7 @@ def _preempt_other_jobs(
 
 def _preempt_within_job(session: Session, search: NodeSearch, job: JobInfo) -> None:
     """Let the job's pending tasks evict other tasks of the same job, until one of them fails to."""
-    tasks = Heap(session.task_before, job.ungated_pending())
+    tasks = Heap(session.task_before, job.ungated_pending_tasks())
     while tasks:
         statement = Statement(session)
         if not _preempt_for_task(session, search, statement, tasks.pop(), within_job=True):
@@ -116,7 +116,7 @@ def _preempt_for_task(
     """
     if task.never_preempts or _waits_for_nominated_node(session, task):
         return False
-    if session.pre_predicate(task) is not None:
+    if session.pre_predicate_rejection(task) is not None:
         return False
     nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
 
@@ -147,7 +147,7 @@ def _candidate_node_test(session: Session, task: Task) -> Callable[[NodeInfo], b
     queue = task.job.queue if task.job is not None else ""
     # The function serves as its own cache key.
     queues_by_node = session.cache.results_by_node(_queues_on, _queues_on)
-    if session.allocatable(session.queues[queue], task) is not None:
+    if session.why_not_allocatable(session.queues[queue], task) is not None:
         return lambda node: queue in queues_by_node[node.name]
     fits_by_node = fits_future_idle(session, task)
     return lambda node: fits_by_node[node.name] or queue in queues_by_node[node.name]
@@ -179,9 +179,9 @@ def _preempt_on_node(
         # The queue is checked each time, because an eviction also frees a part of its share.
         return (
             task.job is not None
-            and session.allocatable(session.queues[task.job.queue], task) is None
+            and session.why_not_allocatable(session.queues[task.job.queue], task) is None
             and not node.lacking_resources(task.request)
-            and not session.predicate(task, node)
+            and not session.predicate_rejections(task, node)
         )
 
     session.found_victims = True
@@ -209,7 +209,7 @@ def _waits_for_nominated_node(session: Session, task: Task) -> bool:
     node = session.nodes.get(name)
     if node is None:  # as upstream, a task does not preempt while its nominated node is unknown
         return True
-    verdicts = session.predicate(task, node)
+    verdicts = session.predicate_rejections(task, node)
     if not verdicts:  # the node passes the filters already
         return True
     if is_unresolvable(verdicts):  # the node will not pass them even after its victims are gone
@@ -317,10 +317,10 @@ def _fits_in_dry_run(session: Session, task: Task, node: NodeInfo) -> bool:
     """Return whether the task fits its queue and the node, with the filters prepared anew."""
     return (
         task.job is not None
-        and session.allocatable(session.queues[task.job.queue], task) is None
+        and session.why_not_allocatable(session.queues[task.job.queue], task) is None
         and not node.lacking_resources(task.request)
-        and session.pre_predicate(task) is None
-        and not session.predicate(task, node)
+        and session.pre_predicate_rejection(task) is None
+        and not session.predicate_rejections(task, node)
     )
 
 
@@ -331,4 +331,4 @@ def _rank_node(node: NodeInfo, victims: Sequence[Task]) -> tuple[float, ...]:
     PodDisruptionBudgets.
     """
     views = tuple(victim.view for victim in victims)
-    return with_rank(PreemptionCandidate(node.name, views, violations=0), CRITERIA).rank
+    return with_rank(PreemptionCandidate(node.name, views, budget_violation_count=0), CRITERIA).rank

@@ -49,8 +49,8 @@ def _reclaim_for_job(session: Session, search: NodeSearch, job: JobInfo, tasks: 
         # The two calls return a reason against the task, or None if there is none.
         may_reclaim = (
             not task.never_preempts
-            and session.preemptive(queue, task) is None
-            and session.pre_predicate(task) is None
+            and session.why_cannot_reclaim(queue, task) is None
+            and session.pre_predicate_rejection(task) is None
         )
         if not may_reclaim:
             continue

@@ -90,8 +90,8 @@ class Predicates(VolcanoPlugin):
         self._states[task.uid] = states
         for plugin in (*self._stable_filters, *self._other_filters):
             prepared = plugin.prepare(task.view, self.world.kube_view)
-            if prepared.rejects:
-                return PluginResult(plugin.name, prepared.rejects)
+            if prepared.rejection_causes:
+                return PluginResult(plugin.name, prepared.rejection_causes)
             if not prepared.skip:
                 states[plugin.name] = prepared.state
         return None

@@ -70,7 +70,7 @@ def _images(item: Scalable) -> list[str]:
 class ArgoRolloutController(Controller[ArgoRollout]):
     """Takes a Rollout through its canary steps or its blue-green switch."""
 
-    basis = Basis.COMPARED
+    model_basis = Basis.COMPARED
 
     def __init__(self, world: World, owner: Owner) -> None:
         super().__init__(world, owner)
@@ -83,7 +83,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         """The templates that the Rollout has had, each with the hash of its ReplicaSet."""
         self.state = self._read_state()
         """How far the update has come."""
-        self._is_first_revision = not self.state.stable
+        self._is_first_revision = not self.state.stable_hash
         self._deadlines: dict[str, Seconds] = {}
         """The time at which each ReplicaSet is due to be scaled down, by hash."""
         for replica_set in replica_sets_by_age(world, owner):
@@ -126,7 +126,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         status = item.status
         snapshot = self.world.snapshot
         stable = status.stable_rs or next((_hash_of(rs) for rs in sets if rs.replicas), "")
-        if not sets and (stable or not snapshot.read(ReplicaSet, item.namespace)):
+        if not sets and (stable or not snapshot.was_read(ReplicaSet, item.namespace)):
             self.world.not_checked[str(self.owner)] = Unknown.REPLICA_SETS_NOT_READ.of()
         current = status.current_pod_hash or self._find_hash(item.template, stable) or stable
 
@@ -150,16 +150,16 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self._to_seconds(pause.start_time) or 0 for pause in status.pause_conditions
         )
         return UpdateState(
-            stable=stable,
-            current=current,
-            step=step_count if current == stable else reported_step,
+            stable_hash=stable,
+            current_hash=current,
+            step_index=step_count if current == stable else reported_step,
             abort=status.abort,
             promote_full=status.promote_full,
             paused_at=min(pause_starts, default=None),
             controller_pause=status.controller_pause or bool(status.pause_conditions),
             weights=weights,
-            canary_service=weights.canary.pod_template_hash if weights is not None else "",
-            active_service=status.blue_green.active_selector or stable,
+            canary_service_hash=weights.canary.pod_template_hash if weights is not None else "",
+            active_service_hash=status.blue_green.active_selector or stable,
             past_preview=status.blue_green.scale_up_preview_check_point,
         )
 
@@ -182,7 +182,9 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         """Return the hash of the template's ReplicaSet, or the hash that a new one will get."""
         set_hash = next((known_hash for known, known_hash in self._hashes if known == template), "")
         if not set_hash:
-            existing_hash = self._find_hash(template, self.state.current, self.state.stable)
+            existing_hash = self._find_hash(
+                template, self.state.current_hash, self.state.stable_hash
+            )
             # A new hash is reversed, so that it differs from that of a Deployment with the same
             # template, to which `workloadRef` may point.
             set_hash = existing_hash or template_hash(template)[::-1]
@@ -225,9 +227,9 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         """Sync once, and queue another sync if that has changed anything."""
         world = self.world
         item = self.item
-        if item.not_simulated and self._under_test:
-            world.not_checked[str(self.owner)] = item.not_simulated
-        if item.not_simulated or item.metadata.deletion_timestamp is not None:
+        if item.not_simulated_reason and self._under_test:
+            world.not_checked[str(self.owner)] = item.not_simulated_reason
+        if item.not_simulated_reason or item.metadata.deletion_timestamp is not None:
             return
         if str(self.owner) in world.not_checked:
             return  # the result is unknown already, as when its ReplicaSets were not read
@@ -236,7 +238,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             return
         # An update that is due to be aborted stays as it is. The caller first reads where it is
         # stuck, and then calls `abort`.
-        if self.aborts_after is None:
+        if self.abort_after_seconds is None:
             self._take_step(observed)
 
     def _take_step(self, observed: ObservedRollout) -> None:
@@ -270,7 +272,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         previous = self._last_synced
         new_hash = self._hash_for(item.template)
         self._last_synced = item
-        has_new_template = new_hash != self.state.current
+        has_new_template = new_hash != self.state.current_hash
         has_new_steps = item.canary.steps != previous.canary.steps
         observed = self._observe()
         if has_new_template or observed is None:
@@ -298,7 +300,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
     def _write_template(self, new_hash: str) -> None:
         """Create the new ReplicaSet. If it exists, point its anti-affinity at the stable pods."""
         world = self.world
-        template = replica_set_template(self.item, new_hash, self.state.stable)
+        template = replica_set_template(self.item, new_hash, self.state.stable_hash)
         sets = replica_sets_by_age(world, self.owner)
         existing = next((rs for rs in sets if _hash_of(rs) == new_hash), None)
         if existing is None:
@@ -313,14 +315,14 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         state = self.state
         status = replace(
             item.status,
-            stable_rs=state.stable,
-            current_pod_hash=state.current,
-            current_step_index=state.step,
+            stable_rs=state.stable_hash,
+            current_pod_hash=state.current_hash,
+            current_step_index=state.step_index,
             abort=state.abort,
             controller_pause=state.controller_pause,
             pause_conditions=() if state.paused_at is None else (PauseCondition(),),
             canary=CanaryStatus(state.weights),
-            blue_green=BlueGreenStatus(state.active_service, state.past_preview),
+            blue_green=BlueGreenStatus(state.active_service_hash, state.past_preview),
         )
         self.world.set_workload(replace(item, status=status))
 
@@ -332,7 +334,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def _promote_at_rest(self) -> None:
         """End a pause that waits for a person, once the old pods that are due to stop are gone."""
-        stopping = any(live.terminating and not live.stuck for live in self._pods)
+        stopping = any(live.terminating and not live.cannot_start_or_stop for live in self._pods)
         if self.state.paused_at is not None and not stopping and not self.item.paused:
             self.promote()
 
@@ -348,11 +350,11 @@ class ArgoRolloutController(Controller[ArgoRollout]):
     @property
     def _may_abort(self) -> bool:
         """Whether an update is under way that progressDeadlineAbort would abort on a timeout."""
-        updating = not self.state.abort and self.state.stable != self.state.current
+        updating = not self.state.abort and self.state.stable_hash != self.state.current_hash
         return updating and self.item.spec.progress_deadline_abort
 
     @property
-    def aborts_after(self) -> int | None:
+    def abort_after_seconds(self) -> int | None:
         return self._deadline_seconds if self.timed_out and self._may_abort else None
 
     @property
@@ -372,28 +374,31 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         # In blue-green, only the pods behind the active Service count as available.
         serving = [
             replica_set
-            for replica_set in observed.sets
-            if not is_blue_green or replica_set.hash == state.active_service
+            for replica_set in observed.replica_sets
+            if not is_blue_green or replica_set.hash == state.active_service_hash
         ]
         available = sum(replica_set.available for replica_set in serving)
-        new_pods = observed.new.existing
-        old_pods = sum(replica_set.existing for replica_set in observed.sets) - new_pods
+        new_pods = observed.new_replica_set.existing
+        old_pods = sum(replica_set.existing for replica_set in observed.replica_sets) - new_pods
         last_new_pods, last_old_pods, last_available = self._last_counts
         self._last_counts = new_pods, old_pods, available
 
-        has_advanced = (state.step, state.stable) != (before.step, before.stable)
+        has_advanced = (state.step_index, state.stable_hash) != (
+            before.step_index,
+            before.stable_hash,
+        )
         pods_have_progressed = (
             new_pods != last_new_pods or old_pods < last_old_pods or available > last_available
         )
         is_paused = item.paused or before.controller_pause or state.controller_pause
-        is_healthy = observed.is_promoted and observed.new.available == item.replicas
+        is_healthy = observed.is_promoted and observed.new_replica_set.available == item.replicas
         is_complete = is_healthy and (is_blue_green or not old_pods)
         if has_advanced or pods_have_progressed or is_paused or is_complete:
             self._progress_at = now
             self.timed_out = False
             if is_paused or is_healthy:
                 return  # no deadline runs, so no sync has to be planned for one
-        if any(replica_set.hash in self._deadlines for replica_set in observed.older):
+        if any(replica_set.hash in self._deadlines for replica_set in observed.older_replica_sets):
             return  # no timeout while an old ReplicaSet waits for its scale-down
         deadline = self._progress_at + self._deadline_seconds
         self.timed_out = now > deadline
@@ -413,12 +418,14 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             cutoff = world.now + 1 if is_simulated else (self._to_seconds(restart_at) or 0)
             self._restart_at = restart_at
             self._pods_to_restart = frozenset(
-                live.uid or live.key for live in self._pods if live.created < cutoff
+                live.uid or live.key for live in self._pods if live.created_at < cutoff
             )
-        wanted = max(item.replicas, sum(replica_set.replicas for replica_set in observed.sets))
-        available = sum(replica_set.available for replica_set in observed.sets)
+        wanted = max(
+            item.replicas, sum(replica_set.replicas for replica_set in observed.replica_sets)
+        )
+        available = sum(replica_set.available for replica_set in observed.replica_sets)
         # One pod at a time is restarted even if maxUnavailable is 0.
-        may_evict = available - wanted + max(item.limits.max_unavailable, 1)
+        may_evict = available - wanted + max(item.rollout_limits.max_unavailable, 1)
         for live in self._not_restarted(self._pods):
             if may_evict > 0 and live.active:
                 answer = self._evictions.evict(live).answer
@@ -449,8 +456,10 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         if reference is None or source is None or not self._is_first_revision:
             return
         # The Deployment keeps as many pods as the Rollout still lacks.
-        missing = max(item.replicas - observed.new.available, 0)
-        shrinks_gradually = reference.scale_down == "progressively" and observed.new.available
+        missing = max(item.replicas - observed.new_replica_set.available, 0)
+        shrinks_gradually = (
+            reference.scale_down == "progressively" and observed.new_replica_set.available
+        )
         if shrinks_gradually or (reference.scale_down == "onsuccess" and not missing):
             self.world.set_workload(source.with_replicas(missing))
 
@@ -470,7 +479,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             return "the Rollout is paused"
         # If pods are missing, the update waits for them, and not for a setting.
         if observed is None or any(
-            replica_set.available < replica_set.replicas for replica_set in observed.sets
+            replica_set.available < replica_set.replicas for replica_set in observed.replica_sets
         ):
             return ""
         if self.state.abort:
@@ -488,20 +497,20 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             return None
         return StrategyStep(
             name=self._describe_step(observed, start),
-            number=self.state.step + 1 if observed.step is not None else None,
+            number=self.state.step_index + 1 if observed.step is not None else None,
             steps=len(self.item.canary.steps),
-            new_pods=observed.new.replicas,
-            old_pods=sum(replica_set.replicas for replica_set in observed.sets)
-            - observed.new.replicas,
+            new_pods=observed.new_replica_set.replicas,
+            old_pods=sum(replica_set.replicas for replica_set in observed.replica_sets)
+            - observed.new_replica_set.replicas,
             peak_pods=peak_pods(start),
         )
 
     def _describe_step(self, observed: ObservedRollout, start: ObservedRollout) -> str:
         """Name the point that the update has reached since `start`; empty if there is no update."""
-        has_all_new_pods = observed.new.available >= self.item.replicas
+        has_all_new_pods = observed.new_replica_set.available >= self.item.replicas
         if observed.is_promoted and not start.is_promoted and has_all_new_pods:
             return "its end"
-        if observed.is_promoted or start.stable is None:
+        if observed.is_promoted or start.stable_replica_set is None:
             return ""
         blue_green = self.item.spec.strategy.blue_green
         if blue_green is not None:
@@ -511,18 +520,23 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             return "its preview" if in_preview else "its blue-green switch"
         steps = len(self.item.canary.steps)
         if observed.step is not None:
-            return f"step {self.state.step + 1} of {steps} ({observed.step})"
+            return f"step {self.state.step_index + 1} of {steps} ({observed.step})"
         return f"its promotion after step {steps} of {steps}" if steps else "its promotion"
 
     def update_assumptions(self) -> Iterator[str]:
         item = self.item
         start = self._update_start
-        if start is None or start.is_promoted or start.stable is None or start.state.abort:
+        if (
+            start is None
+            or start.is_promoted
+            or start.stable_replica_set is None
+            or start.state.abort
+        ):
             return  # no update with steps or pauses was simulated
         blue_green = item.spec.strategy.blue_green
         if blue_green is None:
             canary = item.canary
-            steps = canary.steps[start.state.step :]
+            steps = canary.steps[start.state.step_index :]
             needs_person = any(
                 step.pause is not None and step.pause.seconds is None for step in steps
             )

@@ -7,7 +7,7 @@ and 8 stable pods. A *routed* canary leaves the split to a router, and keeps all
 its ReplicaSets at the start of one sync.
 
 In `observed`, `new` is the ReplicaSet with the Rollout's template, `stable` the one that was last
-fully rolled out (None if there is none), and `older` are all others. The update `is_promoted` once
+fully rolled out (None if there is none), and `older_replica_sets` are all others. The update `is_promoted` once
 `new` is the stable one. `step` is the present step, or None after the last.
 
 Upstream: argo-rollouts utils/replicaset/canary.go, rollout/{trafficrouting,service}.go (v1.10.2).
@@ -53,9 +53,9 @@ def canary_counts(observed: ObservedRollout, weights: TrafficWeights | None) -> 
 def is_step_reached(observed: ObservedRollout, weights: TrafficWeights | None) -> bool:
     """Return whether the ReplicaSets have the pods that a setWeight step waits for."""
     canary = observed.item.canary
-    stable = observed.stable
+    stable = observed.stable_replica_set
     new_count, stable_count = canary_counts(observed, weights)
-    if not has_enough_available(observed, observed.new, new_count):
+    if not has_enough_available(observed, observed.new_replica_set, new_count):
         return False
     if canary.has_traffic_routing and canary.dynamic_stable_scale:
         return True
@@ -63,7 +63,7 @@ def is_step_reached(observed: ObservedRollout, weights: TrafficWeights | None) -
         return False
     # Without a router, the available pods of older ReplicaSets would still take traffic.
     return canary.has_traffic_routing or not any(
-        replica_set.available for replica_set in observed.older
+        replica_set.available for replica_set in observed.older_replica_sets
     )
 
 
@@ -90,15 +90,15 @@ def step_weight(observed: ObservedRollout) -> int:
     After an abort it is 0, except that dynamicStableScale walks back through the steps.
     """
     canary = observed.item.canary
-    stable = observed.stable
+    stable = observed.stable_replica_set
     if not observed.state.abort:
         if observed.step is None:  # all steps are done
             return canary.max_weight
-        return last_weight(canary.steps[: observed.state.step + 1])
+        return last_weight(canary.steps[: observed.state.step_index + 1])
     if not canary.dynamic_stable_scale or stable is None:
         return 0
     # Go back to the last step that needs fewer new pods than the canary still stands for.
-    canary_pods = max(observed.item.replicas - stable.available, observed.new.available)
+    canary_pods = max(observed.item.replicas - stable.available, observed.new_replica_set.available)
     smaller_steps = [
         step for step in canary.steps if _pods_for(observed, step.set_weight or 0) < canary_pods
     ]
@@ -116,7 +116,7 @@ def _replicas_or_weight(observed: ObservedRollout) -> tuple[int | None, int]:
     If a setCanaryScale step states a number of pods, that is `replicas`, and `weight` is 0.
     Otherwise `replicas` is None.
     """
-    if observed.state.promote_full or not observed.state.stable or observed.is_promoted:
+    if observed.state.promote_full or not observed.state.stable_hash or observed.is_promoted:
         return None, observed.item.canary.max_weight
     scale = _canary_scale(observed)
     if scale.replicas is not None:
@@ -132,9 +132,9 @@ def _canary_scale(observed: ObservedRollout) -> SetCanaryScale:
     if not canary.has_traffic_routing or observed.step is None:
         return SetCanaryScale()
     # An abort ends it, unless abortScaleDownDelaySeconds is 0, which keeps the new pods forever.
-    if observed.state.abort and observed.abort_delay:
+    if observed.state.abort and observed.abort_delay_seconds:
         return SetCanaryScale()
-    for step in reversed(canary.steps[: observed.state.step + 1]):
+    for step in reversed(canary.steps[: observed.state.step_index + 1]):
         if (scale := step.set_canary_scale) is not None:
             return SetCanaryScale() if scale.match_traffic_weight else scale
     return SetCanaryScale()
@@ -198,16 +198,18 @@ def _basic_counts(observed: ObservedRollout) -> tuple[int, int]:
     The sizes move towards the weight only as far as maxSurge and maxUnavailable allow in one step.
     """
     item = observed.item
-    new = observed.new
-    stable = observed.stable
-    strategy = item.limits
+    new = observed.new_replica_set
+    stable = observed.stable_replica_set
+    strategy = item.rollout_limits
     limits = _PodLimits(
         min_available=item.replicas - strategy.max_unavailable,
         max_pods=item.replicas + strategy.max_surge,
     )
-    may_add = max(limits.max_pods - sum(replica_set.replicas for replica_set in observed.sets), 0)
+    may_add = max(
+        limits.max_pods - sum(replica_set.replicas for replica_set in observed.replica_sets), 0
+    )
     # While older ReplicaSets have pods, those are removed first, and these two only grow.
-    older_have_pods = any(replica_set.replicas for replica_set in observed.older)
+    older_have_pods = any(replica_set.replicas for replica_set in observed.older_replica_sets)
 
     if stable is None or stable.hash == new.hash:
         # There is no separate stable ReplicaSet, so the new one gets all replicas.
@@ -262,8 +264,8 @@ def _shrink(
 def route_traffic(observed: ObservedRollout) -> UpdateState:
     """Return the state after the Services and the weights have followed the available pods."""
     state = observed.state
-    new = observed.new
-    stable = observed.stable
+    new = observed.new_replica_set
+    stable = observed.stable_replica_set
     canary = observed.item.canary
     if not canary.has_traffic_routing:
         return replace(state, weights=None)
@@ -273,16 +275,16 @@ def route_traffic(observed: ObservedRollout) -> UpdateState:
     # A Service is switched to a ReplicaSet only once that has an available pod.
     abandoned_hash = _abandoned_canary_with_traffic(observed)
     if stable.available:
-        state = replace(state, active_service=stable.hash)
+        state = replace(state, active_service_hash=stable.hash)
     if new.available and abandoned_hash is None:
-        state = replace(state, canary_service=new.hash)
+        state = replace(state, canary_service_hash=new.hash)
 
     if abandoned_hash is None:
         canary_weight = _canary_weight(observed, stable)
     else:
         canary_weight = _weight_going_back(observed, stable)
     if state.abort and canary_weight == 0:
-        state = replace(state, canary_service=stable.hash)
+        state = replace(state, canary_service_hash=stable.hash)
 
     # The weights stay as they are until the stable ReplicaSet has the pods for its new share.
     stable_weight = canary.max_weight - canary_weight
@@ -304,7 +306,7 @@ def _abandoned_canary_with_traffic(observed: ObservedRollout) -> str | None:
     stable template, the abandoned canary must serve until the stable pods are back.
     """
     weights = observed.state.weights
-    new = observed.new
+    new = observed.new_replica_set
     if not observed.is_promoted or not observed.item.canary.dynamic_stable_scale or weights is None:
         return None
     canary_hash = weights.canary.pod_template_hash
@@ -319,18 +321,20 @@ def _canary_weight(observed: ObservedRollout, stable: ReplicaSetCounts) -> int:
     canary = observed.item.canary
     if state.abort:
         return _weight_going_back(observed, stable)
-    if observed.is_promoted or not observed.new.available:
+    if observed.is_promoted or not observed.new_replica_set.available:
         return 0
     # A full promotion skips the steps. With dynamicStableScale the weight then follows the
     # available new pods. Without it, the weight stays as it is until the promotion is complete.
     if state.promote_full and canary.dynamic_stable_scale:
-        return canary.max_weight * observed.new.available // max(observed.item.replicas, 1)
+        return (
+            canary.max_weight * observed.new_replica_set.available // max(observed.item.replicas, 1)
+        )
     if state.promote_full:
         return state.weights.canary.weight if state.weights is not None else 0
     if canary.steps and is_step_reached(observed, None):
         return step_weight(observed)
     # Until the pods for the current step are available, the previous weight stays.
-    return last_weight(canary.steps[: state.step])
+    return last_weight(canary.steps[: state.step_index])
 
 
 def _weight_going_back(observed: ObservedRollout, stable: ReplicaSetCounts) -> int:

@@ -31,11 +31,11 @@ class UpdateState(Record):
     The real controller keeps these facts in the Rollout's status and in the selectors of Services.
     """
 
-    stable: str = ""
+    stable_hash: str = ""
     """The hash of the stable ReplicaSet; empty before the first pods are created."""
-    current: str = ""
+    current_hash: str = ""
     """The hash of the ReplicaSet that is being rolled out."""
-    step: int = 0
+    step_index: int = 0
     """The index of the canary step; after the last step, the number of steps."""
     abort: bool = False
     """Whether the update is aborted, so that pods and traffic return to the stable ReplicaSet."""
@@ -50,9 +50,9 @@ class UpdateState(Record):
     """
     weights: TrafficWeights | None = None
     """How the router splits the traffic; None without traffic routing."""
-    canary_service: str = ""
+    canary_service_hash: str = ""
     """The hash that the canary Service selects."""
-    active_service: str = ""
+    active_service_hash: str = ""
     """The hash that a canary's stable Service selects, or the active Service in blue-green."""
     past_preview: bool = False
     """Whether the preview of blue-green is over, so that the new ReplicaSet may get all pods."""
@@ -63,47 +63,51 @@ class ObservedRollout(Record):
 
     item: ArgoRollout
     state: UpdateState
-    sets: tuple[ReplicaSetCounts, ...]
+    replica_sets: tuple[ReplicaSetCounts, ...]
     """All ReplicaSets of the Rollout, the oldest first."""
-    new: ReplicaSetCounts
+    new_replica_set: ReplicaSetCounts
     """The ReplicaSet that has the Rollout's template."""
 
     @property
-    def stable(self) -> ReplicaSetCounts | None:
+    def stable_replica_set(self) -> ReplicaSetCounts | None:
         """The stable ReplicaSet, which may also be the new one; None if there is none."""
         return next(
-            (replica_set for replica_set in self.sets if replica_set.hash == self.state.stable),
+            (
+                replica_set
+                for replica_set in self.replica_sets
+                if replica_set.hash == self.state.stable_hash
+            ),
             None,
         )
 
     @property
-    def older(self) -> list[ReplicaSetCounts]:
+    def older_replica_sets(self) -> list[ReplicaSetCounts]:
         """The ReplicaSets that are neither new nor stable, the oldest first."""
         return [
             replica_set
-            for replica_set in self.sets
-            if replica_set.hash not in (self.new.hash, self.state.stable)
+            for replica_set in self.replica_sets
+            if replica_set.hash not in (self.new_replica_set.hash, self.state.stable_hash)
         ]
 
     @property
     def is_promoted(self) -> bool:
         """Whether the ReplicaSet being rolled out is the stable one, so that no step is left."""
-        return self.state.stable == self.state.current
+        return self.state.stable_hash == self.state.current_hash
 
     @property
     def step(self) -> CanaryStep | None:
         """The current canary step; None after the last step, or if there are no steps."""
         steps = self.item.canary.steps
-        return steps[self.state.step] if self.state.step < len(steps) else None
+        return steps[self.state.step_index] if self.state.step_index < len(steps) else None
 
     @property
     def scale_down_delay(self) -> int:
         """The seconds for which old pods stay after traffic has left them; 0 means forever."""
-        configured = self.item.settings.scale_down_delay_seconds
+        configured = self.item.strategy_settings.scale_down_delay_seconds
         return _DEFAULT_DELAY_SECONDS if configured is None else configured
 
     @property
-    def abort_delay(self) -> int:
+    def abort_delay_seconds(self) -> int:
         """The seconds for which new pods stay after an abort; 0 means forever."""
-        configured = self.item.settings.abort_scale_down_delay_seconds
+        configured = self.item.strategy_settings.abort_scale_down_delay_seconds
         return _DEFAULT_DELAY_SECONDS if configured is None else configured

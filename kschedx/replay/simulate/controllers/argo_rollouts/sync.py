@@ -5,8 +5,8 @@ ReplicaSets to scale, and the next state of the update, but changes no cluster i
 ReplicaSet has the Rollout's template, and the *stable* one runs the last version that was fully
 rolled out. `peak_pods` repeats such syncs to tell how much room an update needs.
 
-The update `is_promoted` once the new ReplicaSet is the stable one, and `older` are all other
-ReplicaSets. In the state, `active_service` is the hash of the ReplicaSet that the active Service
+The update `is_promoted` once the new ReplicaSet is the stable one, and `older_replica_sets` are all other
+ReplicaSets. In the state, `active_service_hash` is the hash of the ReplicaSet that the active Service
 selects, or "" if there is none yet. `promote_full` means that a person has skipped all steps.
 
 Upstream: argo-rollouts rollout/{canary,bluegreen,replicaset,pause,sync}.go (v1.10.2).
@@ -43,15 +43,15 @@ def state_of_new_update(observed: ObservedRollout) -> UpdateState:
     As in Argo Rollouts, `past_preview` is not reset. So if an unfinished blue-green update was past
     its preview, the update to the next template skips the preview.
     """
-    new = observed.new
+    new = observed.new_replica_set
     # A return to the stable version, or to a recent one that still has pods, needs no steps.
-    skips_steps = new.hash == observed.state.stable or (
+    skips_steps = new.hash == observed.state.stable_hash or (
         new.replicas > 0 and _in_rollback_window(observed)
     )
     return replace(
         _unpaused(observed.state),
-        current=new.hash,
-        step=len(observed.item.canary.steps) if skips_steps else 0,
+        current_hash=new.hash,
+        step_index=len(observed.item.canary.steps) if skips_steps else 0,
         abort=False,
         promote_full=False,
     )
@@ -66,10 +66,13 @@ def _rollback_distance(observed: ObservedRollout) -> int:
 
     That is above 0 only if the Rollout has returned to an earlier template.
     """
-    stable = observed.stable
+    stable = observed.stable_replica_set
     if stable is None:
         return 0
-    return max(observed.sets.index(stable) - observed.sets.index(observed.new), 0)
+    return max(
+        observed.replica_sets.index(stable) - observed.replica_sets.index(observed.new_replica_set),
+        0,
+    )
 
 
 def _in_rollback_window(observed: ObservedRollout) -> bool:
@@ -134,28 +137,28 @@ class Sync:
         """Whether the update is aborted, and its new pods stay for abortScaleDownDelaySeconds."""
         observed = self.observed
         item = self.item
-        if not observed.state.abort or observed.stable is None:
+        if not observed.state.abort or observed.stable_replica_set is None:
             return False
         # A basic canary has no such delay. With dynamicStableScale, it has to be set explicitly.
-        is_configured = item.settings.abort_scale_down_delay_seconds is not None
+        is_configured = item.strategy_settings.abort_scale_down_delay_seconds is not None
         has_delay = not item.is_basic_canary and (
             is_configured or not item.canary.dynamic_stable_scale
         )
-        return has_delay and observed.abort_delay > 0
+        return has_delay and observed.abort_delay_seconds > 0
 
     def _keep_wanted_sets(self) -> None:
         """Cancel any planned scale-down of the stable ReplicaSet, and of a wanted new one."""
-        self.deadlines.pop(self.state.stable, None)
+        self.deadlines.pop(self.state.stable_hash, None)
         if not self._delays_abort:
-            self.deadlines.pop(self.observed.new.hash, None)
+            self.deadlines.pop(self.observed.new_replica_set.hash, None)
 
     def _scale_new(self, replicas: int) -> bool:
         """Scale the new ReplicaSet to `replicas`, and return whether it was scaled.
 
         After an abort with a delay, it keeps its size until its deadline, and then goes to 0.
         """
-        new = self.observed.new
-        stable = self.observed.stable
+        new = self.observed.new_replica_set
+        stable = self.observed.stable_replica_set
         if stable is None or not self._delays_abort:
             return self._scale(new, replicas)
         if new.hash in self.deadlines:
@@ -163,13 +166,17 @@ class Sync:
             return is_due and self._scale(new, 0)
         # The delay begins only when the stable ReplicaSet is fully available.
         if stable.available >= self.item.replicas:
-            self.deadlines[new.hash] = self.now + self.observed.abort_delay
+            self.deadlines[new.hash] = self.now + self.observed.abort_delay_seconds
         return False
 
     def _gets_traffic(self, replica_set: ReplicaSetCounts) -> bool:
         """Whether a Service or the router points to this ReplicaSet."""
         before = self.observed.state
-        hashes = [self.state.canary_service, self.state.active_service, before.active_service]
+        hashes = [
+            self.state.canary_service_hash,
+            self.state.active_service_hash,
+            before.active_service_hash,
+        ]
         if before.weights is not None:
             hashes.append(before.weights.canary.pod_template_hash)
             hashes.append(before.weights.stable.pod_template_hash)
@@ -184,7 +191,7 @@ class Sync:
         0 once the delay is over. `newer_waiting` is the number of newer ReplicaSets that wait too,
         which scaleDownDelayRevisionLimit may limit.
         """
-        limit = self.item.settings.scale_down_delay_revision_limit
+        limit = self.item.strategy_settings.scale_down_delay_revision_limit
         if limit is not None and newer_waiting >= limit:
             return 0
         if replica_set.hash in self.deadlines:
@@ -215,8 +222,8 @@ class Sync:
         """Complete the update, which makes the new ReplicaSet the stable one."""
         self.state = replace(
             _unpaused(self.state),
-            stable=self.observed.new.hash,
-            step=len(self.item.canary.steps),
+            stable_hash=self.observed.new_replica_set.hash,
+            step_index=len(self.item.canary.steps),
             abort=False,
             promote_full=False,
             past_preview=False,
@@ -237,23 +244,25 @@ class Sync:
                 self._pause()
         step_count = len(self.item.canary.steps)
         if self.state.promote_full or _in_rollback_window(observed):
-            self.state = replace(_unpaused(self.state), abort=False, step=step_count)
+            self.state = replace(_unpaused(self.state), abort=False, step_index=step_count)
         if self._canary_is_done():
             self._promote()
         elif self.state.abort:
-            self.state = replace(_unpaused(self.state), step=0)
-        elif not paused_by_user and self.state.step < step_count and self._step_is_done():
-            self.state = replace(_unpaused(self.state), step=self.state.step + 1)
+            self.state = replace(_unpaused(self.state), step_index=0)
+        elif not paused_by_user and self.state.step_index < step_count and self._step_is_done():
+            self.state = replace(_unpaused(self.state), step_index=self.state.step_index + 1)
 
     def _canary_is_done(self) -> bool:
         observed = self.observed
         replicas = self.item.replicas
-        if observed.stable is None:
+        if observed.stable_replica_set is None:
             return True  # the first version of a Rollout takes no steps
-        has_all_pods = observed.new.available >= replicas or has_enough_available(
-            observed, observed.new, replicas
+        has_all_pods = observed.new_replica_set.available >= replicas or has_enough_available(
+            observed, observed.new_replica_set, replicas
         )
-        has_no_step_left = observed.is_promoted or self.state.step >= len(self.item.canary.steps)
+        has_no_step_left = observed.is_promoted or self.state.step_index >= len(
+            self.item.canary.steps
+        )
         return has_all_pods and has_no_step_left and not self.state.abort
 
     def _step_is_done(self) -> bool:
@@ -272,9 +281,9 @@ class Sync:
         Return whether any was scaled.
         """
         observed = self.observed
-        stable = self.observed.stable
+        stable = self.observed.stable_replica_set
         self._keep_wanted_sets()
-        if stable is not None and stable.hash != observed.new.hash:
+        if stable is not None and stable.hash != observed.new_replica_set.hash:
             _, replicas = canary_counts(observed, observed.state.weights)
             if self._scale(stable, replicas):
                 return True
@@ -289,15 +298,15 @@ class Sync:
         observed = self.observed
         canary = self.item.canary
         # Their unavailable pods go first, since that costs no availability.
-        for replica_set in observed.older:
+        for replica_set in observed.older_replica_sets:
             self._scale(replica_set, min(replica_set.available, replica_set.replicas))
-        min_available = self.item.replicas - self.item.limits.max_unavailable
-        spare = sum(replica_set.available for replica_set in observed.sets) - min_available
+        min_available = self.item.replicas - self.item.rollout_limits.max_unavailable
+        spare = sum(replica_set.available for replica_set in observed.replica_sets) - min_available
         if spare <= 0:
             return False
 
         waiting_sets = 0
-        for untrimmed in reversed(observed.older):  # the newest first
+        for untrimmed in reversed(observed.older_replica_sets):  # the newest first
             replica_set = replace(untrimmed, replicas=min(untrimmed.available, untrimmed.replicas))
             if (
                 spare <= 0
@@ -320,13 +329,13 @@ class Sync:
     def _sync_blue_green(self, strategy: BlueGreenStrategy) -> None:
         """Scale the ReplicaSets, pause before the switch, and then switch the active Service."""
         observed = self.observed
-        new = observed.new
+        new = observed.new_replica_set
         is_fast_tracked = self._is_fast_tracked()
         count = self._blue_green_count(strategy)
         self._scale_blue_green(count)
 
         # The pause before the switch lasts autoPromotionSeconds, or else until a person ends it.
-        skips_pause = is_fast_tracked or self.state.active_service in ("", new.hash)
+        skips_pause = is_fast_tracked or self.state.active_service_hash in ("", new.hash)
         promotes_itself = strategy.auto_promotion_enabled is not False
         pause_seconds = strategy.auto_promotion_seconds if promotes_itself else None
         pause_is_over = (
@@ -338,13 +347,15 @@ class Sync:
             if skips_pause or pause_is_over or self.state.abort:
                 self.state = replace(self.state, paused_at=None)
                 if count == self.item.replicas:  # a smaller preview gets no traffic
-                    active_hash = self.state.stable if self.state.abort else new.hash
-                    self.state = replace(self.state, active_service=active_hash)
+                    active_hash = self.state.stable_hash if self.state.abort else new.hash
+                    self.state = replace(self.state, active_service_hash=active_hash)
             else:
                 self._pause()
 
-        has_switched = self.state.active_service in ("", new.hash)
-        if observed.stable is None or (has_switched and (is_fast_tracked or not self.state.abort)):
+        has_switched = self.state.active_service_hash in ("", new.hash)
+        if observed.stable_replica_set is None or (
+            has_switched and (is_fast_tracked or not self.state.abort)
+        ):
             self._promote()
         elif pause_is_over and strategy.preview_replica_count == new.available:
             self.state = replace(self.state, past_preview=True)
@@ -357,17 +368,17 @@ class Sync:
         if observed.is_promoted or _in_rollback_window(observed) or observed.state.promote_full:
             return True
         # A rollback to a ReplicaSet whose pods still wait for their scale-down needs none either.
-        awaits_scale_down = self.deadlines.get(observed.new.hash, self.now) > self.now
+        awaits_scale_down = self.deadlines.get(observed.new_replica_set.hash, self.now) > self.now
         return awaits_scale_down and _rollback_distance(observed) > 0
 
     def _blue_green_count(self, strategy: BlueGreenStrategy) -> int:
         """Return the size of the new ReplicaSet: previewReplicaCount until the preview is over."""
         state = self.state
         preview_count = strategy.preview_replica_count
-        other_hashes = {replica_set.hash for replica_set in self.observed.sets} - {
-            self.observed.new.hash
+        other_hashes = {replica_set.hash for replica_set in self.observed.replica_sets} - {
+            self.observed.new_replica_set.hash
         }
-        other_is_active = state.active_service in other_hashes
+        other_is_active = state.active_service_hash in other_hashes
         has_resumed = state.past_preview and state.paused_at is None and not self.item.paused
         if preview_count is None or not other_is_active or state.promote_full or has_resumed:
             return self.item.replicas
@@ -378,10 +389,13 @@ class Sync:
         observed = self.observed
         replicas = self.item.replicas
         self._keep_wanted_sets()
-        if observed.stable is not None and observed.stable.hash != observed.new.hash:
-            self._scale(observed.stable, replicas)
+        if (
+            observed.stable_replica_set is not None
+            and observed.stable_replica_set.hash != observed.new_replica_set.hash
+        ):
+            self._scale(observed.stable_replica_set, replicas)
         self._scale_new(new_count)
-        newest_first = reversed(observed.older)
+        newest_first = reversed(observed.older_replica_sets)
         idle = (
             replica_set
             for replica_set in newest_first
@@ -421,14 +435,18 @@ def _play_update(observed: ObservedRollout, room: int | None) -> _PlayedUpdate:
     now = 0
     most_pods = 0
     for _ in range(_MAX_SYNCS):
-        most_pods = max(most_pods, sum(replica_set.replicas for replica_set in observed.sets))
+        most_pods = max(
+            most_pods, sum(replica_set.replicas for replica_set in observed.replica_sets)
+        )
         sync = Sync(observed, deadlines, now, goes_on=True)
         sync.run()
-        sizes = {replica_set.hash: replica_set.replicas for replica_set in observed.sets} | dict(
-            sync.writes
+        sizes = {
+            replica_set.hash: replica_set.replicas for replica_set in observed.replica_sets
+        } | dict(sync.writes)
+        sets = _start_pods(observed.replica_sets, sizes, room)
+        new = next(
+            replica_set for replica_set in sets if replica_set.hash == observed.new_replica_set.hash
         )
-        sets = _start_pods(observed.sets, sizes, room)
-        new = next(replica_set for replica_set in sets if replica_set.hash == observed.new.hash)
         after = ObservedRollout(observed.item, replace(sync.state, paused_at=None), sets, new)
         if after == observed:
             # Only a planned scale-down can still change anything, so skip to after it.
@@ -436,7 +454,9 @@ def _play_update(observed: ObservedRollout, room: int | None) -> _PlayedUpdate:
                 break
             now += _LONGER_THAN_ANY_DELAY
         observed = after
-    completes = observed.is_promoted and observed.new.available >= observed.item.replicas
+    completes = (
+        observed.is_promoted and observed.new_replica_set.available >= observed.item.replicas
+    )
     return _PlayedUpdate(most_pods, completes)
 
 

@@ -41,7 +41,7 @@ def replica_set_template(item: ArgoRollout, revision: str, stable: str) -> PodTe
         labels={**template.metadata.labels, **extra.labels, ROLLOUT_HASH_LABEL: revision},
         annotations={**template.metadata.annotations, **extra.annotations},
     )
-    anti_affinity = item.settings.anti_affinity
+    anti_affinity = item.strategy_settings.anti_affinity
     if anti_affinity is None or is_stable:
         return replace(template, metadata=metadata)
 

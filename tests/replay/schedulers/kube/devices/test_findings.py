@@ -167,7 +167,7 @@ def test_detail_explains_why_the_devices_of_a_node_do_not_match(case: str) -> No
     scheduler = KubeScheduler(release)
     raw = map(msgspec.json.encode, [node, waiting, resource("DeviceClass", "any", {}), *objects])
     cluster = ClusterView.of(snapshot_from_objects(raw, release), scheduler.accounting)
-    pod = cluster.find("ml/new")
+    pod = cluster.find_pod("ml/new")
     assert pod is not None
 
     (cause,) = scheduler.attempt(pod, cluster).traces["n1"].causes

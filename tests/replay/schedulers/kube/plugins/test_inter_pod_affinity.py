@@ -411,7 +411,7 @@ def test_invalid_affinity_is_rejected_by_prefilter_or_fails_prescore(name: str) 
     waiting = view.view(target(affinity))
     reason = AffinityUnreadable(complaint)
 
-    assert plugin().prepare(waiting, view).rejects == (reason,)
+    assert plugin().prepare(waiting, view).rejection_causes == (reason,)
     assert scheduler_message(reason, Release(35)) == f"parsing pod: {complaint}"
     with pytest.raises(CycleError) as error:
         plugin().prepare_score(waiting, view, [])
@@ -421,7 +421,7 @@ def test_invalid_affinity_is_rejected_by_prefilter_or_fails_prescore(name: str) 
 
 
 def rejection_text(waiting: Any, view: ClusterView, minor: int) -> str:
-    (reason,) = plugin(minor).prepare(waiting, view).rejects
+    (reason,) = plugin(minor).prepare(waiting, view).rejection_causes
     return scheduler_message(reason, Release(minor))
 
 
@@ -540,7 +540,7 @@ def test_incrementally_updated_state_equals_a_fresh_state(
             for i in range(data.draw(st.integers(0, 1)))
         ]
         state = rule.update_state(state, here, came, gone)
-        changed = here.without(gone)
+        changed = here.without_pods(gone)
         for each in came:
             changed = changed.with_pod(each)
         view = view.with_node(changed)
@@ -723,7 +723,7 @@ def test_invalid_affinity_is_reported_in_the_words_of_each_release() -> None:
         target({"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}})
     )
 
-    (reason,) = plugin(34).prepare(waiting, view).rejects
+    (reason,) = plugin(34).prepare(waiting, view).rejection_causes
 
     assert "a valid label key must" in rejection_text(waiting, view, 35)
     assert "a qualified name must" in rejection_text(waiting, view, 34)

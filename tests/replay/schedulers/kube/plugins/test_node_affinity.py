@@ -128,7 +128,7 @@ def test_terms_that_name_nodes_narrow_the_search(
 ) -> None:
     view = cluster(N1)
 
-    assert RULE.prepare(view.view(pod(spec=spec)), view).nodes == expected
+    assert RULE.prepare(view.view(pod(spec=spec)), view).allowed_nodes == expected
 
 
 def added(required: list[Any] | None = None, preferred: list[Any] | None = None) -> NodeAffinity:

@@ -25,5 +25,5 @@ def test_filter_accepts_only_the_named_node() -> None:
 def test_prefilter_narrows_the_nodes_by_version(minor: int, nodes: frozenset[str] | None) -> None:
     rule = NodeName.from_args({}, Release(minor))
 
-    assert rule.prepare(NODES.view(pod(node="gone")), NODES).nodes == nodes
-    assert rule.prepare(NODES.view(pod()), NODES).nodes is None
+    assert rule.prepare(NODES.view(pod(node="gone")), NODES).allowed_nodes == nodes
+    assert rule.prepare(NODES.view(pod()), NODES).allowed_nodes is None

@@ -289,12 +289,12 @@ LEFT = "up to 1 volumes of csi.example.com that no pod uses may be attached"
 UNREAD: dict[str, tuple[ClusterView, Said]] = {
     "claims, where there are limits": (
         partly(csi_node("n1", {D: 1})),
-        {"n1": (SnapshotLacks.named("PersistentVolumeClaim", "default/c"),)},
+        {"n1": (SnapshotLacks.for_object("PersistentVolumeClaim", "default/c"),)},
     ),
     "claims, where there are none": (partly(csi_node("n1", {D: None})), {}),
     "volumes": (
         partly(csi_node("n1", {D: 1}), claim("c", bound="v")),
-        {"n1": (SnapshotLacks.named("PersistentVolume", "v"),)},
+        {"n1": (SnapshotLacks.for_object("PersistentVolume", "v"),)},
     ),
     "CSINodes": (
         partly(*bound("c")),

@@ -163,6 +163,6 @@ def test_unread_claims_are_not_taken_for_missing() -> None:
     view = cluster().with_snapshot(snapshot(node(), complete=False))
 
     assert said(RULE, view, using("c")) == (
-        SnapshotLacks.named("PersistentVolumeClaim", "default/c"),
+        SnapshotLacks.for_object("PersistentVolumeClaim", "default/c"),
     )
     assert view.snapshot.get(PersistentVolumeClaim, "default/c") is None

@@ -112,9 +112,9 @@ def test_without_its_prefilter_the_filter_rules_every_node_out() -> None:
 
 
 UNREAD: dict[str, tuple[list[Any], SnapshotLacks]] = {
-    "claims": ([], SnapshotLacks.named("PersistentVolumeClaim", "default/c")),
-    "volumes": ([claim("c", bound="v")], SnapshotLacks.named("PersistentVolume", "v")),
-    "classes": ([claim("c", "slow")], SnapshotLacks.named("StorageClass", "slow")),
+    "claims": ([], SnapshotLacks.for_object("PersistentVolumeClaim", "default/c")),
+    "volumes": ([claim("c", bound="v")], SnapshotLacks.for_object("PersistentVolume", "v")),
+    "classes": ([claim("c", "slow")], SnapshotLacks.for_object("StorageClass", "slow")),
 }
 
 

@@ -111,7 +111,7 @@ class SpreadConstraint(Record):
         """
         if self.selector.empty and not self.empty_counts_all:
             return {}
-        pods_by_node = cluster.select(namespace, self.selector)
+        pods_by_node = cluster.select_pods(namespace, self.selector)
         return {
             name: sum([not pod.terminating for pod in pods]) for name, pods in pods_by_node.items()
         }
@@ -176,7 +176,7 @@ def _parse_constraint(
         constraint.max_skew,
         selector,
         1 if constraint.min_domains is None else constraint.min_domains,
-        empty_counts_all=release.since(38),
+        empty_counts_all=release.is_at_least(38),
     )
     if not release.enabled("NodeInclusionPolicyInPodTopologySpread"):
         return parsed
@@ -235,7 +235,7 @@ def missing_kind_for_defaults(pod: PodView, snapshot: Snapshot) -> str:
     Returns "" if nothing is missing.
     """
     for kind in (Service, _owner_kind(pod)):
-        if kind is not None and not snapshot.read(kind):
+        if kind is not None and not snapshot.was_read(kind):
             return kind.kind_name
     return ""
 

@@ -394,10 +394,10 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
             SYSTEM_DEFAULTS if defaulting_type == SYSTEM_DEFAULTING else parsed.default_constraints,
         )
 
-    def reads(self, pod: PodView) -> Reads:
+    def pod_parts_read(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
-    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+    def depends_on_other_nodes(self, pod: PodView, cluster: ClusterView) -> bool:
         return bool(pod.pod.spec.topology_spread_constraints) or self._rejects_by_default
 
     def topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
@@ -435,7 +435,7 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
             missing_kind = missing_kind_for_defaults(pod, cluster.snapshot)
             if missing_kind:
                 needed_for = "the selector of the default spread constraints"
-                return Prepared(rejects=(SnapshotLacks(missing_kind, needed_for),))
+                return Prepared(rejection_causes=(SnapshotLacks(missing_kind, needed_for),))
         constraints = self._constraints(
             pod,
             cluster,
@@ -460,8 +460,10 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         pod_part = state.pod.namespace, state.pod.pod.spec.tolerations, self_matches
         return pod_part, state.required, state.constraints, counts
 
-    def alike_nodes(self, state: SpreadState, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
-        return cluster.index.by_labels(state.keys).values()
+    def group_equivalent_nodes(
+        self, state: SpreadState, cluster: ClusterView
+    ) -> Iterable[Sequence[NodeView]]:
+        return cluster.node_index.by_labels(state.keys).values()
 
     def update_state(
         self,

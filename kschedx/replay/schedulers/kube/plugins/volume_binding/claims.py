@@ -119,8 +119,8 @@ class BoundClaim(Record):
     def of(cls, claim: PersistentVolumeClaim, snapshot: Snapshot) -> Self:
         key = f"{claim.namespace}/{claim.name}"
         name = claim.spec.volume_name
-        if not snapshot.read(PersistentVolume):
-            return cls(key, name, SnapshotLacks.named("PersistentVolume", name))
+        if not snapshot.was_read(PersistentVolume):
+            return cls(key, name, SnapshotLacks.for_object("PersistentVolume", name))
         volume = snapshot.get(PersistentVolume, name)
         return cls(key, name, None if volume is None else BoundVolume.of(volume))
 
@@ -262,7 +262,7 @@ class _Provisioners:
             self._capacities[storage_class.name], key=lambda capacity: capacity.name
         )
         index: LabelIndex[StorageCapacity] | None = None
-        if self._snapshot.read(CSIStorageCapacity):
+        if self._snapshot.was_read(CSIStorageCapacity):
             index = LabelIndex(
                 (capacity, required_label_of(capacity.selector)) for capacity in capacities
             )
@@ -272,7 +272,7 @@ class _Provisioners:
         """Return the `storageCapacity` setting of the provisioner's CSIDriver; None if unknown."""
         # A CSIDriver is named like a DNS host. A provisioner with a slash, such as
         # "rancher.io/local-path", cannot have one, even if the CSIDrivers were not read.
-        if not self._snapshot.read(CSIDriver) and "/" not in provisioner:
+        if not self._snapshot.was_read(CSIDriver) and "/" not in provisioner:
             return None
         driver = self._snapshot.get(CSIDriver, provisioner)
         return driver is not None and bool(driver.spec.storage_capacity)
@@ -343,14 +343,14 @@ def waiting_claims(
     """Yield the WaitForFirstConsumer claims, each with the volumes that it could get."""
     if not claims:
         return
-    has_volumes = snapshot.read(PersistentVolume)
+    has_volumes = snapshot.was_read(PersistentVolume)
     finder = VolumeMatcher(snapshot.all(PersistentVolume).values(), minor) if has_volumes else None
     provisioners = _Provisioners(snapshot)
     for claim, storage_class in claims:
         matches: MatchingVolumes | None = None
         error = ""
         try:
-            matches = finder.matches(claim) if finder is not None else None
+            matches = finder.matching_volumes(claim) if finder is not None else None
         except SelectorError as selector_error:
             error = str(selector_error)
         requests = claim.spec.resources.requests
@@ -473,7 +473,7 @@ def _no_volume_cause(claim: WaitingClaim) -> NoVolumeToBind:
         claim.key,
         claim.storage_class,
         claim.size_bytes,
-        volumes=matches.of_class if matches is not None else 0,
+        volumes=matches.class_volume_count if matches is not None else 0,
         suitable=len(matches.free) if matches is not None else 0,
         reserved=matches.reserved[0].name if matches is not None and matches.reserved else "",
     )

@@ -106,16 +106,18 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
             key = f"{pod.namespace}/{name}"
             claim = cluster.snapshot.get(PersistentVolumeClaim, key)
             ephemeral = volume.persistent_volume_claim is None
-            if claim is None and not cluster.snapshot.read(PersistentVolumeClaim, pod.namespace):
+            if claim is None and not cluster.snapshot.was_read(
+                PersistentVolumeClaim, pod.namespace
+            ):
                 # The snapshot does not include this namespace's claims, so the claim may exist.
-                unread = SnapshotLacks.named("PersistentVolumeClaim", key)
-                return Prepared(rejects=(unread,))
+                unread = SnapshotLacks.for_object("PersistentVolumeClaim", key)
+                return Prepared(rejection_causes=(unread,))
             if claim is None:
                 missing = EphemeralClaimPending(key) if ephemeral else ClaimNotFound(key)
-                return Prepared(rejects=(missing,))
+                return Prepared(rejection_causes=(missing,))
             unusable = _why_unusable(key, claim, pod, ephemeral=ephemeral)
             if unusable is not None:
-                return Prepared(rejects=(unusable,))
+                return Prepared(rejection_causes=(unusable,))
             claims.append(claim)
         return self._classify_claims(claims, cluster) if claims else SKIP
 
@@ -146,11 +148,13 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
             volume_name = claim.spec.volume_name
             binding_mode_is_unknown = (
                 not volume_name
-                and not snapshot.read(StorageClass)
+                and not snapshot.was_read(StorageClass)
                 and (name or claim.uses_default_class)
             )
             if binding_mode_is_unknown:
-                problems.append(SnapshotLacks.named("StorageClass", name or "that is the default"))
+                problems.append(
+                    SnapshotLacks.for_object("StorageClass", name or "that is the default")
+                )
             elif (
                 storage_class is not None
                 and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
@@ -164,12 +168,12 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
             # If one claim certainly blocks the pod, those that could not be checked do not matter.
             # The certain causes are those with an outcome above NOT_CHECKED.
             certain = [cause for cause in problems if cause.outcome > FilterResult.NOT_CHECKED]
-            return Prepared(rejects=tuple(dict.fromkeys(certain or problems)))
+            return Prepared(rejection_causes=tuple(dict.fromkeys(certain or problems)))
         return Prepared(
             PodClaims(
                 BoundClaims(
                     tuple(BoundClaim.of(claim, snapshot) for claim in bound),
-                    snapshot.all(CSINode) if snapshot.read(CSINode) else None,
+                    snapshot.all(CSINode) if snapshot.was_read(CSINode) else None,
                     self.release,
                 ),
                 tuple(waiting_claims(waiting, snapshot, self.release.minor)),

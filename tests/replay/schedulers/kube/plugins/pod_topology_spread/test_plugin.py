@@ -358,7 +358,7 @@ def test_hard_default_constraints_are_not_checked_if_owners_were_not_read(name: 
     view = ClusterView.of(snapshot(A, *objects, complete=False))
     lacks = SnapshotLacks(kind, "the selector of the default spread constraints")
 
-    assert plugin(**LISTED).prepare(view.view(waiting), view).rejects == (lacks,)
+    assert plugin(**LISTED).prepare(view.view(waiting), view).rejection_causes == (lacks,)
     assert verdicts(plugin(), waiting, view) == {}
 
 
@@ -494,7 +494,7 @@ def test_incrementally_updated_state_equals_a_fresh_state(
             for i in range(data.draw(st.integers(0, 2)))
         ]
         state = rule.update_state(state, here, came, gone)
-        changed = here.without(gone)
+        changed = here.without_pods(gone)
         for each in came:
             changed = changed.with_pod(each)
         view = view.with_node(changed)

@@ -484,11 +484,11 @@ def lacks(kind: str, what: str) -> Said:
 UNREAD: dict[str, tuple[ClusterView, Said]] = {
     "claims": (
         partly(),
-        (SnapshotLacks.named("PersistentVolumeClaim", "default/c"),),
+        (SnapshotLacks.for_object("PersistentVolumeClaim", "default/c"),),
     ),
     "classes": (
         partly(claim("c", "slow")),
-        (SnapshotLacks.named("StorageClass", "slow"),),
+        (SnapshotLacks.for_object("StorageClass", "slow"),),
     ),
     "classes, of a claim that asks for a volume by name": (
         partly(claim("c", spec={"volumeName": "v"})),
@@ -496,7 +496,7 @@ UNREAD: dict[str, tuple[ClusterView, Said]] = {
     ),
     "volumes": (
         partly(claim("c", bound="v")),
-        {"n1": (SnapshotLacks.named("PersistentVolume", "v"),)},
+        {"n1": (SnapshotLacks.for_object("PersistentVolume", "v"),)},
     ),
     "volumes, where a new one can be made": (partly(claim("c"), storage_class(), csi_driver()), {}),
     "volumes, where none can be made": (
