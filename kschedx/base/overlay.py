@@ -2,8 +2,8 @@
 
 A simulation makes many versions of a large mapping, such as all pods by key, and each differs from
 the last in a few entries. An `Overlay` stores only those differences on top of a shared base. The
-time for `updated_mapping`, `changed_keys` and `Grouping.keys_by_group` then depends on the number of changes,
-and not on the size of the mapping.
+time for `updated_mapping`, `changed_keys` and `Grouping.keys_by_group` then depends on the number
+of changes, and not on the size of the mapping.
 
 A mapping that is passed to this module must not be modified afterwards. No value may be None.
 """

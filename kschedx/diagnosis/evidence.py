@@ -190,7 +190,8 @@ class Evidence(Record, dict=True):
         Empty if an autoscaler would add a node for the pod.
         """
         shortage = self.shortage
-        # `other_rejection_groups` are nodes that the pod may use, but that reject it for another reason.
+        # `other_rejection_groups` are nodes that the pod may use, but that reject it for another
+        # reason.
         if shortage is None or shortage.other_rejection_groups or self.gets_new_node:
             return frozenset()
         return frozenset(filter(shortage.exceeds_every_node, shortage.short_on_all_nodes))

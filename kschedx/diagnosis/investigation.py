@@ -513,8 +513,8 @@ def leads_for(need: Need, evidence: Evidence, path: frozenset[str] = frozenset()
     lead = lead_about_faulty_actor(
         actor, evidence, partial(_investigate_actor, evidence, path | {evidence.pod.key})
     )
-    # The actor shows no fault, but should have met the need by now. A need is `is_expected_on_nodes` if its
-    # nodes are meant to meet it.
+    # The actor shows no fault, but should have met the need by now. A need `is_expected_on_nodes`
+    # if its nodes are meant to meet it.
     if (
         lead is None
         and need.is_overdue

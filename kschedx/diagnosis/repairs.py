@@ -45,7 +45,8 @@ class Repair(Record):
         after = evidence.replay_in_cluster(pod, self._repaired_cluster(evidence.pod, cluster))
         if pod == evidence.pod and evidence.pod_exists:
             return after
-        # `replay_in_cluster` leaves the autoscaler out, but it may add a node for a pod that has changed.
+        # `replay_in_cluster` leaves the autoscaler out, but it may add a node for a pod that has
+        # changed.
         autoscaler = evidence.autoscaler
         return replace(after, replay_autoscaler=evidence.replay_autoscaler, autoscaler=autoscaler)
 

@@ -4,8 +4,9 @@ To *replay* is to compute what the real scheduler would decide now. Besides the 
 `replay_pod` tries variants, such as the cluster without its terminating pods, or a gated pod
 without its gates. For a pod that already has a node, it describes the pod's state there instead.
 
-An attempt is `pre_enqueue_rejection` if the scheduler does not try the pod, as with a scheduling gate. It has a
-`prefilter_rejection` if the pod is rejected before any node is checked, and `best_nodes` if a node fits.
+An attempt has a `pre_enqueue_rejection` if the scheduler does not try the pod, as with a scheduling
+gate. It has a `prefilter_rejection` if the pod is rejected before any node is checked, and
+`best_nodes` if a node fits.
 """
 
 from collections.abc import Callable, Mapping

@@ -305,7 +305,8 @@ def _refusal_key(evidence: Evidence) -> Hashable:
     """Return a key for the API server's refusal to create a workload's pods; None without one."""
     refusal = evidence.subject.state.main_cause if evidence.subject else None
     if isinstance(refusal, QuotaRefusal):
-        # `requested_amount` is 0 if the quota refuses the pod for a missing request, and not for lack of room.
+        # `requested_amount` is 0 if the quota refuses the pod for a missing request, and not for
+        # lack of room.
         return (
             refusal.object_name,
             refusal.used >= refusal.requested_amount,

@@ -118,7 +118,8 @@ def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 
 def all_victims(outcome: Outcome, naming: Naming) -> str:
     """Return who is preempted in one phrase, such as "evicts 5 pods of a, b and c"."""
-    return f"evicts {describe_victims(outcome.harm_to_name, naming, varies=outcome.has_varying_victims)}"
+    victims = describe_victims(outcome.harm_to_name, naming, varies=outcome.has_varying_victims)
+    return f"evicts {victims}"
 
 
 def describe_victims(harm: Harm, naming: Naming, *, varies: bool = False) -> str:

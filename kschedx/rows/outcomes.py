@@ -1,8 +1,8 @@
 """Puts into words how far a workload gets in a simulation, for example after a proposed fix.
 
 The results are clauses such as "all 5 waiting pods are scheduled" or "Karpenter adds 2 nodes".
-Several orders of events are simulated. An `Outcome` is the worst of them and `outcome.best` the
-best, so numbers may become ranges. Its `waiting` counts the pods that need a node, and `placed`
+Several orders of events are simulated. An `Outcome` is the worst of them and `outcome.best_case`
+the best, so numbers may become ranges. Its `waiting` counts the pods that need a node, and `placed`
 those that get one. `stop` says what stops the remaining pods, `replaces_pods` whether it takes a
 rollout, and `others_placed` has the waiting pods of other workloads that get a new or changed node.
 """
@@ -51,7 +51,8 @@ def describe_added_nodes(outcome: Outcome) -> str:
 def why_uncertain(outcome: Outcome, naming: Naming) -> str:
     """Return what keeps a workload from its goal in the worst order of events."""
     if outcome.others_placed or outcome.stop is None:
-        return f"{naming.describe_pods(outcome.others_placed) or 'another pod'} may take the room first"
+        rivals = naming.describe_pods(outcome.others_placed) or "another pod"
+        return f"{rivals} may take the room first"
     return f"depends on timing: at worst, {describe_stop(outcome.stop, 'a pod')}"
 
 

@@ -82,7 +82,8 @@ def _resource_rows(refusal: ResourceRefusal) -> Iterator[Row]:
     if refusal.bound_text:
         yield Row(Label.LIMIT, f"{refusal.violation_text}, but {refusal.bound_text}")
     elif refusal.object_name and not refusal.injected_container:
-        text = f"the template sets no limit, so it gets the default of LimitRange {refusal.object_name}"
+        limit_range = f"LimitRange {refusal.object_name}"
+        text = f"the template sets no limit, so it gets the default of {limit_range}"
         yield Row(Label.FOUND, text)
 
 

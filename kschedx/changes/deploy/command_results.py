@@ -2,8 +2,8 @@
 
 The answer of `kschedx try` needs facts such as "kubectl diff stops the script before line 4", or
 why a `kubectl wait` never returns. A command can have several parts: `helm upgrade` writes, waits
-and may roll back. Each part has its own result here, and `end.whole` is the command that the part
-belongs to.
+and may roll back. Each part has its own result here, and `end.whole_command` is the command that
+the part belongs to.
 """
 
 from collections.abc import Iterator
@@ -29,7 +29,7 @@ class CommandResult(Record):
 
     simulated_script: SimulatedScript
     position: int
-    """The index of this result in `run.ends`."""
+    """The index of this result in `simulated_script.command_ends`."""
 
     @property
     def end(self) -> CommandEnd:

@@ -138,7 +138,7 @@ def _parse_objects(words: Sequence[str]) -> Iterator[RequestedObject]:
 
 
 def _parse_field_selector(text: str) -> Iterator[tuple[str, bool, str]]:
-    """Yield an entry of `Selection.field_selector` for each PATH=VALUE, PATH==VALUE or PATH!=VALUE."""
+    """Yield a `Selection.field_selector` entry for each PATH=VALUE, PATH==VALUE or PATH!=VALUE."""
     for part in filter(None, text.split(",")):
         left_side, equals, value = part.partition("=")
         path = left_side.removesuffix("!")

@@ -25,12 +25,12 @@ from kschedx.changes.deploy.delete_objects import DeleteObjects
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.run_script import CommandEnd, RunScript, ScriptEnd
 from kschedx.changes.deploy.selection import Selection
+from kschedx.changes.scenarios.drain.failing_workloads import is_bound_to_fail
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     Maintenance,
     SettleNewPods,
     SimulatedMaintenance,
-    is_bound_to_fail,
 )
 from kschedx.changes.scenarios.drain.operators.operators import Operators
 from kschedx.model.api.meta import Object

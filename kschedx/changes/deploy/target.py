@@ -84,7 +84,7 @@ class Target(Record):
     overwritten_fields: tuple[str, ...] = ()
     """The fields that another field manager has set and that the manifest changes."""
     conflicting_command: str = ""
-    """The apply that fails because of `overwritten_fields`, such as "helm upgrade"; empty if none does."""
+    """The apply that fails because of `overwritten_fields`, as in "helm upgrade"; empty if none."""
     replaced_object: Object | None = None
     """The object in the cluster that is deleted so that this one can be created in its place."""
     unread_controller: Owner | None = None
@@ -268,7 +268,8 @@ def start_obstacles(
         obstacles = _obstacles_of_target(target, world.snapshot, operating_systems)
         gets_new_pods = target.difference != SAME and replicas_of(target.item)
         if not (gets_new_pods and before_pods_start):
-            # An obstacle with a `need_kind` is about another object, and not about the pod spec itself.
+            # An obstacle with a `need_kind` is about another object, and not about the pod spec
+            # itself.
             obstacles = [
                 obstacle for obstacle in obstacles if obstacle.is_certain and not obstacle.need_kind
             ]

@@ -14,7 +14,7 @@ from kschedx.changes.detection.detectors.namespaces import namespace_notes
 from kschedx.changes.detection.grace_periods import grace_period_rows
 from kschedx.changes.detection.other_times import OTHER_TIMES_ROW
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.scenarios.drain.maintenance import already_failing_workloads
+from kschedx.changes.scenarios.drain.failing_workloads import already_failing_workloads
 from kschedx.changes.scenarios.summary import OTHER_ORDER_ROW, Summary, already_failing_rows
 from kschedx.changes.verdicts.risk import DRAIN, RiskCode, Verdict
 from kschedx.rows.effects import dip_clause

@@ -59,7 +59,8 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
     # For each object, a clause on why the server refuses its pods; empty if it does not.
     pod_refusals = {write.name: write.dry_run.confirmed_pod_refusal for write in writes}
     for name_parts, dry_run in cluster.next_pod_dry_runs.items():
-        # `next_pod_dry_runs` are dry runs of one more pod of a workload. A refused one has `pod_codes`.
+        # `next_pod_dry_runs` are dry runs of one more pod of a workload. A refused one has
+        # `pod_codes`.
         if dry_run.pod_codes:
             pod_refusals[ObjectName(*name_parts)] = dry_run.pod_refusal
     refused = (name for name, clause in pod_refusals.items() if clause)

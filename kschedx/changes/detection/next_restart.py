@@ -71,7 +71,8 @@ class Restart(NextPod):
         source = self.source
         old = self.old_pod.pod
         new = old.as_replacement()
-        # An operator's workload has `direct_pod_owners`, and no template that is valid for all its pods.
+        # An operator's workload has `direct_pod_owners`, and no template that is valid for all its
+        # pods.
         if (
             isinstance(source, Workload)
             and len(source.templates) == 1

@@ -157,7 +157,8 @@ def lacked_room_before(target: Target, before: Snapshot, plane: ControlPlane) ->
         return False
     old_run = next_run_in(World(plane, before, Timing()), plane, stored)
     refusal = old_run.refusal or old_run.claim_refusal
-    # `requested_amount` is 0 if the quota refuses the pod for a missing request, and not for lack of room.
+    # `requested_amount` is 0 if the quota refuses the pod for a missing request, and not for lack
+    # of room.
     if isinstance(refusal, QuotaRefusal) and refusal.requested_amount:
         return True
     return old_run.gets_node is False and old_run.evidence().shortage is not None

@@ -161,7 +161,7 @@ class ChangeResult(Record, dict=True):
 
     @property
     def described_rollout(self) -> RolloutRun:
-        """The worst run of `rollout`, including its rollback if the options ask for that."""
+        """The worst run of `worst_rollout`, including its rollback if the options ask for that."""
         return (
             self.worst_rollout.run_with_undo
             if self.options.simulates_rollback

@@ -213,7 +213,8 @@ def _blame_requests(evidence: Evidence) -> Iterator[SuspectField]:
     another reason.
     """
     shortage = evidence.shortage
-    # `other_rejection_groups` are the nodes with another reason. No request sets the number of pods on a node.
+    # `other_rejection_groups` are the nodes with another reason. No request sets the number of pods
+    # on a node.
     if shortage is not None and not shortage.other_rejection_groups and shortage.resource != PODS:
         yield from request_fields(evidence.pod.spec, shortage.resource)
 

@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections import Counter
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.changes.scenarios.drain.maintenance import SettleNewPods, is_bound_to_fail
+from kschedx.changes.scenarios.drain.failing_workloads import is_bound_to_fail
+from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate.change import Change

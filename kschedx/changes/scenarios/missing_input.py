@@ -32,7 +32,8 @@ def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     from kschedx.diagnosis.diagnoses.scheduler.undecided import resources_to_save
     from kschedx.model.cluster.wording.printed_commands import save_objects_command
 
-    # `unreadable_kinds` has the kinds that the cluster was asked for in vain. Saving them would fail too.
+    # `unreadable_kinds` has the kinds that the cluster was asked for in vain. Saving them would
+    # fail too.
     if forbidden := sorted(snapshot.unreadable_kinds.intersection(kinds)):
         text = f"ask for the right to list {join_few_names(forbidden)} objects, if you lack it"
         return (Row(Label.CHECK, text),)

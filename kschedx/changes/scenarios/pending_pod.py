@@ -48,7 +48,8 @@ def with_rollout_deadlock(evidence: Evidence, world: World) -> Evidence:
     Return the evidence unchanged if the pod fits a node, or is not rejected by the nodes.
     """
     attempt = evidence.attempt
-    # `pre_enqueue_rejection` and `prefilter_rejection` are rejections before any node is tried. `best_nodes` are nodes that fit.
+    # `pre_enqueue_rejection` and `prefilter_rejection` are rejections before any node is tried.
+    # `best_nodes` are nodes that fit.
     is_rejected_by_nodes = (
         attempt.pre_enqueue_rejection is None and attempt.prefilter_rejection is None
     )
@@ -116,7 +117,8 @@ def pending_summary(
             for row in rows
         ]
 
-    # The reason gets long if some nodes lack room, and `other_rejection_groups` reject the pod for other causes.
+    # The reason gets long if some nodes lack room, and `other_rejection_groups` reject the pod for
+    # other causes.
     shortage = evidence.shortage
     reason = investigation.reason
     if (

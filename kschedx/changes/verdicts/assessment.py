@@ -2,13 +2,13 @@
 
 A risk is a harm that the change would or may do, and a doubt is something unknown that could hide a
 risk. The worst risk gives the verdict, such as "Stuck" or "Unsafe". An `Assessment` words the
-answer in three parts: the opening sentences (`text`), labelled lines such as "Why: ..." (`rows`),
-and a table of each workload's Ready pods (`table`). Much of the code keeps these parts from
-repeating each other. A row or line marked `is_detail` is shown only with --details.
+answer in three parts: the opening sentences (`verdict_text`), labelled lines such as "Why: ..."
+(`rows`), and a table of each workload's Ready pods (`effect_table`). Much of the code keeps these
+parts from repeating each other. A row or line marked `is_detail` is shown only with --details.
 
 A risk has an `effect` if it is about a workload's Ready pods, and that workload is then in the
-table. Its `namespace_deletion_clause` is a clause on a deleted namespace, if the risk comes from that deletion; else
-it is empty.
+table. Its `namespace_deletion_clause` is a clause on a deleted namespace, if the risk comes from
+that deletion; else it is empty.
 """
 
 from collections import Counter
@@ -155,8 +155,9 @@ class Assessment(Record):
             opening = f"{word}: {loss_clause}, and {worst.clause}."
             return f"{opening} {as_sentence_keeping_names(loss.cause)}" if loss.cause else opening
 
-        # `namespace_deletion_clause` is set if the risk comes from the deletion of a whole namespace.
-        opening = f"{word}: {_with_line(worst.namespace_deletion_clause or worst.clause, worst.script_line)}."
+        # `namespace_deletion_clause` is set if the risk comes from deleting a whole namespace.
+        worst_clause = worst.namespace_deletion_clause or worst.clause
+        opening = f"{word}: {_with_line(worst_clause, worst.script_line)}."
         if worst.namespace_deletion_clause:
             if worst.code is RiskCode.REMOVED:
                 return opening  # it is obvious that the namespace's workloads go with it

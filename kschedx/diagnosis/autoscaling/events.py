@@ -9,9 +9,9 @@ Both autoscalers list one reason for each node group in an event, and most reaso
 group. So "1 max node group size reached" counts only if it cannot be about a group that the pod
 could not use anyway.
 
-A forecast's `adds_node` is True, False, or None if it cannot tell. Its `trouble` is a reason why
-the new node may never run the pod, and `retries` says that the autoscaler has failed and will try
-again.
+A forecast's `adds_node` is True, False, or None if it cannot tell. Its `new_node_problem` is a
+reason why the new node may never run the pod, and `will_retry` says that the autoscaler has failed
+and will try again.
 """
 
 from collections.abc import Iterator, Sequence

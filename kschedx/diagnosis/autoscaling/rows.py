@@ -161,7 +161,7 @@ def _describe_refusal(answer: GroupAnswer, scale_up: ScaleUpReport) -> str:
         case Reason(
             Why.SKIPPED_BUT_SUITS, {"reason": Reason(why, values), "size": size, "maximum": maximum}
         ) if why in _BACKOFF_WORDS:
-            # If there is a `failure`, a row of its own quotes the error.
+            # If there is a `failure_event`, a row of its own quotes the error.
             shows_error = values.get("error") and scale_up.failure_event is None
             error = f" ({values['error']})" if shows_error else ""
             return (

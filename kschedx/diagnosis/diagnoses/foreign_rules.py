@@ -70,7 +70,8 @@ class ForeignRule(Record):
         differences = evidence.template_differences
         # The pod of an operator is also compared with its custom resource.
         compared_with = differences.not_in_resource.get(self.rule) or template
-        # `controller_rule_reasons` has the rules that the workload's own controller adds, with a sentence on why.
+        # `controller_rule_reasons` has the rules that the workload's own controller adds, with a
+        # sentence on why.
         if why_added := differences.controller_rule_reasons.get(self.rule):
             yield Row(Label.WHY, f"Its {rule} is not in {compared_with}. {why_added}")
         elif self.added:

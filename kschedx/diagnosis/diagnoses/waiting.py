@@ -7,9 +7,9 @@ clause for the answer's first sentence, `rows` are the labelled lines below it, 
 what happens if nobody acts.
 
 `evidence.shortage` is about the usable nodes that lack room. Its `short_on_all_nodes` has the
-resources that all of them lack, and its `others` the usable nodes that reject the pod for another
-cause. A nomination's `victims` are the pods of lower priority that terminate on the nominated node,
-and its `then` has the causes that remain there once the terminating pods are gone.
+resources that all of them lack, and its `other_rejection_groups` the usable nodes that reject the
+pod for another cause. A nomination's `victims` are the pods of lower priority that terminate on the
+nominated node, and its `then` has the causes that remain there once the terminating pods are gone.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

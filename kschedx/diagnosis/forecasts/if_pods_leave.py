@@ -4,9 +4,9 @@
 computes the scheduler's decision again for a copy of the cluster that lacks some pods: the
 terminating ones, the old pods of the pod's own rollout, or pods of lower priority that a person
 could delete. An `Attempt` is the result of one such scheduling cycle, and its `best_nodes` are the
-best nodes that fit. Its `pre_enqueue_rejection` is set if the scheduler does not try the pod, as with a gate, and
-its `prefilter_rejection` if it rejects the pod before any node is checked. The docstrings of the result
-classes are published in the JSON schemas.
+best nodes that fit. Its `pre_enqueue_rejection` is set if the scheduler does not try the pod, as
+with a gate, and its `prefilter_rejection` if it rejects the pod before any node is checked. The
+docstrings of the result classes are published in the JSON schemas.
 """
 
 from __future__ import annotations

@@ -90,7 +90,7 @@ def simulated_outlook(outcome: Outcome, *, has_joined: bool = False) -> Outlook 
     Return None if no pod is known to get a node. `has_joined` is whether a new node has registered
     already, and is still starting.
     """
-    # `outcome` is the result of the worst order of events, and `outcome.best` that of the best.
+    # `outcome` is the result of the worst order of events, and `best_case` that of the best.
     # `waiting` counts the pods that need a node, and `placed` those that get one.
     if outcome.not_checked or not outcome.best_case.placed:
         return None
@@ -109,7 +109,10 @@ def simulated_outlook(outcome: Outcome, *, has_joined: bool = False) -> Outlook 
 
 
 def recovery_outlook(evidence: Evidence, addition: str = "") -> Outlook:
-    """Return the outlook of a workload that has a `recovery_forecast`. `addition` follows the duration."""
+    """Return the outlook of a workload that has a `recovery_forecast`.
+
+    `addition` follows the duration.
+    """
     forecast = evidence.recovery_forecast
     assert forecast is not None
     outcome = forecast.outcome

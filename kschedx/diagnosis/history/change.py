@@ -81,7 +81,7 @@ class RecentChange(Record):
         seconds = age_of(time, calendar)
         if seconds is None:
             return self
-        # Unless the current time is `has_known_start`, it is an estimate, and `seconds` a lower bound.
+        # Without `has_known_start`, the current time is an estimate, and `seconds` a lower bound.
         if calendar.has_known_start or seconds >= _MIN_ESTIMATED_SECONDS:
             return replace(self, time=time, age_text=f"about {format_nearest(seconds)} ago")
         age = f"at least {format_roughly(seconds)} ago" if seconds >= _MINUTE else ""

@@ -5,7 +5,8 @@ if the pod would then fit, or be admitted. The *culprit* is the smallest set of 
 passes. It must stand out: in a busy pool, undoing any of twenty changes would free the room, and
 none is to blame. A *displacement* is the special case that other pods have preempted the pod's
 predecessor, or got its node just as it was replaced. A change `suffices` if it is enough to undo it
-alone, and a suspect `is_own` if it is a change of the very workload that is being explained.
+alone, and a suspect `is_own_workload` if it is a change of the very workload that is being
+explained.
 """
 
 from collections.abc import Iterator, Sequence

@@ -77,7 +77,8 @@ def _find_preemption(evidence: Evidence) -> Suspect | None:
 def _find_taken_place(evidence: Evidence) -> Suspect | None:
     """Return the pods that got a node just as the pod was replaced, if it fits without them."""
     cluster = evidence.cluster
-    # The pod must lack room, with no new node in sight. The test needs the function `replay_in_cluster`.
+    # The pod must lack room, with no new node in sight. The test needs the function
+    # `replay_in_cluster`.
     if evidence.shortage is None or evidence.replay_in_cluster is None or evidence.gets_new_node:
         return None
     window = _time_of_replacement(evidence)

@@ -56,7 +56,7 @@ class Period(Record):
     last_working_revision: Revision | None
     """The last revision that has worked; None if the revisions were not read."""
     worked_since: str
-    """When `revision` was created; without revisions, when the oldest Ready pod was created."""
+    """When that revision was created; without revisions, when the oldest Ready pod was created."""
 
     @classmethod
     def of(cls, workload: Workload, cluster: ClusterView) -> Self | None:

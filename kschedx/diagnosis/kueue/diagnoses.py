@@ -6,9 +6,10 @@ has granted quota already. A class then words the answer: a `reason` for the hea
 `rows`, and an `outlook` on what happens if nobody acts. `ADMISSION_DIAGNOSES` is at the end of the
 file.
 
-In the evidence, `waits_for_quota` means that the Workload has no quota even after kschedx's computation.
-`pending_pod_evidence` is about a pod that Kueue has released and that has no node, and `shortfalls` is the quota
-that the Workload lacks. The verdict's `blocking_workload_key` is the key of the Workload that it waits behind.
+In the evidence, `waits_for_quota` means that the Workload has no quota even after kschedx's
+computation. `pending_pod_evidence` is about a pod that Kueue has released and that has no node, and
+`shortfalls` is the quota that the Workload lacks. The verdict's `blocking_workload_key` is the key
+of the Workload that it waits behind.
 """
 
 from collections.abc import Iterable, Iterator
@@ -110,7 +111,8 @@ class AdmittedButSuspended(AdmissionDiagnosis):
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         action = "removes the gate" if evidence.queued_job.is_gated else "resumes a Job"
-        text = f"admitted{evidence.format_condition_age('Admitted')}, and Kueue normally {action} within seconds"
+        age = evidence.format_condition_age("Admitted")
+        text = f"admitted{age}, and Kueue normally {action} within seconds"
         yield Row(Label.QUOTA, text)
 
 
@@ -279,8 +281,8 @@ class EvictsOthers(AdmissionDiagnosis):
         if evidence.shortfalls:
             yield from quota_rows(evidence)
         yield Row(Label.PREEMPTION, "an evicted workload loses its pods, and goes back in line")
-        # `is_admitted_after_evictions` says whether this Workload gets the freed quota. It costs further
-        # replays, for which an overview of all jobs (`reuses_attempts`) has no time.
+        # `is_admitted_after_evictions` says whether this Workload gets the freed quota. It costs
+        # further replays, for which an overview of all jobs (`reuses_attempts`) has no time.
         if not (evidence.kueue.reuses_attempts or evidence.is_admitted_after_evictions):
             yield Row(
                 Label.THEN, "another workload takes the freed quota first", is_from_simulation=True

@@ -6,9 +6,9 @@ ResourceFlavor, and a *shortfall* is a misfit for lack of quota. An *account* is
 ClusterQueue for one flavor and resource. A Workload's key is "namespace/name".
 
 A verdict's `had_quota` says whether the real Kueue has granted quota already. An `obstacle` of None
-means that nothing stops the admission. A shortfall's `earlier_pod_sets_request` is what the Workload's earlier pod
-sets take of the same quota. `kueue.reuses_attempts` is set in an overview of all jobs, which has no
-time for further replays.
+means that nothing stops the admission. A shortfall's `earlier_pod_sets_request` is what the
+Workload's earlier pod sets take of the same quota. `kueue.reuses_attempts` is set in an overview of
+all jobs, which has no time for further replays.
 """
 
 from __future__ import annotations

@@ -319,7 +319,8 @@ class LargerThanQuota(AdmissionDiagnosis):
             return None  # unknown queues may lend it more
         for shortfall in evidence.shortfalls:
             if isinstance(shortfall, AboveMaximum):
-                # `earlier_pod_sets_request` is what the Workload's earlier pod sets take of the same quota.
+                # `earlier_pod_sets_request` is what the Workload's earlier pod sets take of the
+                # same quota.
                 needed = shortfall.earlier_pod_sets_request + shortfall.request
                 return cls(shortfall.flavor, shortfall.resource, needed, shortfall.maximum)
         return None

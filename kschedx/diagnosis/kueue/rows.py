@@ -3,9 +3,9 @@
 A row is one labelled line of an answer, such as "Needs: 8 GPUs of flavor a100". The evidence holds
 kschedx's replay, which computes what Kueue would decide. A "misfit" is a reason why a pod set does
 not get a ResourceFlavor. A "shortfall" is a misfit for lack of quota: the quota is either in use
-(`QuotaInUse`), or too small even when it is all free (`AboveMaximum`). Its `earlier_pod_sets_request` is what the
-job's earlier pod sets take of the same quota. An "account" is the quota of one ClusterQueue for one
-flavor and resource.
+(`QuotaInUse`), or too small even when it is all free (`AboveMaximum`). Its
+`earlier_pod_sets_request` is what the job's earlier pod sets take of the same quota. An "account"
+is the quota of one ClusterQueue for one flavor and resource.
 """
 
 from collections import Counter
@@ -65,7 +65,8 @@ def _describe_free_quota(evidence: AdmissionEvidence, shortfall: QuotaInUse) -> 
     """Return a text such as "2 GPUs free: the queue has 8 and uses 6"."""
     account = evidence.account(shortfall)
     unit = evidence.display_unit(shortfall)
-    usage = f"the queue has {unit.format_number(account.nominal)} and uses {unit.format_number(account.used)}"
+    nominal = unit.format_number(account.nominal)
+    usage = f"the queue has {nominal} and uses {unit.format_number(account.used)}"
     if account.lent:
         # Kueue pools what is lent, so this queue's part is known only if no other queue lends.
         lender_count = sum(bool(member.lent) for member in evidence.accounts(shortfall).values())
@@ -182,7 +183,8 @@ def place_in_line_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
         text += f", behind {evidence.describe_workloads(evidence.workloads_ahead)}"
     yield Row(Label.WHY, text, is_detail=verdict.queue_position == 1)
     if verdict.obstacle is QueueObstacle.TWIN:
-        text = f"Kueue does not try it, because it is just like {evidence.describe_workload(verdict.blocking_workload_key)}"
+        twin = evidence.describe_workload(verdict.blocking_workload_key)
+        text = f"Kueue does not try it, because it is just like {twin}"
         yield Row(Label.WHY, text, is_detail=True)
 
 

@@ -5,10 +5,10 @@ component that should provide it, such as that driver's controller. Kubernetes r
 so `find_actor` ranks the cluster's "programs" (workloads with their pods) by Leases, events,
 well-known names and similar words. It then looks at the pods of the best match.
 
-`known` is the actor's entry in the table of well-known products, and its `pods` is a pattern for
-the names of that product's pods. A need's `duty` describes the work that is needed. An "agent" is
-an actor that needs a pod on each node (`per_node`). The certainty of a match is, from high to low,
-`SEEN`, `PROBABLE` or `POSSIBLE`.
+`known_product` is the actor's entry in the table of well-known products, and its
+`workload_name_pattern` is a pattern for the names of that product's pods. A need's `duty` describes
+the work that is needed. An "agent" is an actor that needs a pod on each node (`per_node`). The
+certainty of a match is, from high to low, `SEEN`, `PROBABLE` or `POSSIBLE`.
 """
 
 import enum

@@ -2,7 +2,7 @@
 
 An "actor" is the component that should provide what a pod needs, such as the provisioner of its
 volume. Each function here turns the state of an actor into a `Lead`, a finding such as "DaemonSet
-kube-system/cilium keeps crashing". A lead with `in_headline` appears in the answer's first
+kube-system/cilium keeps crashing". A lead with `is_in_headline` appears in the answer's first
 sentence, and its rows are labelled lines below. If the actor's own pod is Pending, that pod is
 investigated in turn.
 """

@@ -3,8 +3,8 @@
 Each result is a `Need`: a decision of the scheduler, a preemption, a new node from an autoscaler,
 or work of an agent on a node. For example, if only the taint `node.cilium.io/agent-not-ready` keeps
 the pod off a node, the pod needs an agent to remove that taint. The caller then checks whether the
-responsible component works. A need's `waited` is for how many seconds it has been unmet. It is not
-`certain` if the component may have a good reason not to act.
+responsible component works. A need's `waited_seconds` is for how many seconds it has been unmet.
+Its `is_expected_on_nodes` is false if the component may have a good reason not to act.
 """
 
 import re

@@ -37,7 +37,10 @@ class SuspectedChange(Record):
 
 
 class Hindrance(Record):
-    """What stops a pod at one stage. At most one of `refusal`, `evidence` and `lack` is set."""
+    """What stops a pod at one stage.
+
+    At most one of `refusal`, `evidence` and `start_obstacle` is set.
+    """
 
     stage: PodStage
     code: str
@@ -62,7 +65,8 @@ class Hindrance(Record):
         shortage = evidence.shortage
         room = "room"
         if shortage is not None and shortage.resource != PODS and not shortage.differs_by_node:
-            room = f"{evidence.display_unit(shortage.resource).format_with_noun(shortage.requested_amount(shortage.resource))} free"
+            unit = evidence.display_unit(shortage.resource)
+            room = f"{unit.format_with_noun(shortage.requested_amount(shortage.resource))} free"
         cause = f"no node that it may use has {room}, so it evicts pods of lower priority"
         return cls(PodStage.SCHEDULING, PREEMPTS, cause)
 

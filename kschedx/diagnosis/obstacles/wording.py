@@ -62,7 +62,8 @@ def later_obstacle_rows(obstacles: Sequence[FoundObstacle], label: Label) -> Ite
     """Yield a Then row for each obstacle but the first, and below it the rows of its culprit."""
     for before, obstacle in pairwise(obstacles):
         symptom = _symptom(obstacle.hindrance, before.stage)
-        text = f"{obstacle.assumption_text}, it {symptom}: {obstacle.cause}{_details(obstacle.hindrance)}"
+        details = _details(obstacle.hindrance)
+        text = f"{obstacle.assumption_text}, it {symptom}: {obstacle.cause}{details}"
         yield Row(Label.THEN, text, is_from_simulation=True)
         yield from culprit_rows(obstacle, label)
 

@@ -208,7 +208,7 @@ def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
 
 
 def _with_pools(row: FunnelRow, target_pools: TargetPools) -> FunnelRow:
-    """Return the row with its pools. In a large cluster, also set `where` to name its nodes."""
+    """Return the row with its pools. In a large cluster, also set its `nodes_text`."""
     pools = target_pools.all_pools.containing(row.nodes)
     row = replace(row, pools=tuple(pool.name for pool in pools))
     if len(target_pools.cluster.nodes) < MIN_NODES_FOR_POOLS:

@@ -3,9 +3,9 @@
 An answer's first sentence names one cause. These rows add why the other usable nodes reject the
 pod, and why the pod cannot go to a node that has room. They are made from the "funnel", which
 groups the nodes by their main cause. Its `remaining_groups` has the nodes that no label, taint or
-other permanent cause rules out, and `excluded_groups` has the rest. A group with the stage `STATE` has
-cordoned, unhealthy or otherwise unavailable nodes. "Foreign" nodes are in pools that the pod is not
-meant for.
+other permanent cause rules out, and `excluded_groups` has the rest. A group with the stage `STATE`
+has cordoned, unhealthy or otherwise unavailable nodes. "Foreign" nodes are in pools that the pod is
+not meant for.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Sequence

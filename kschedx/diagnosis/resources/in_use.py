@@ -101,7 +101,8 @@ def _row_on_own_workload(
     text = f"{subject} {unit.format_request_part(max(uses))} {unit.noun}"
     if len(uses) < len(pods):
         text += f" (measured in {len(uses)} of {len(pods)})"
-    text += f", and the new one requests {unit.format_number(shortage.requested_amount(resource), needed=True)}"
+    new_request = unit.format_number(shortage.requested_amount(resource), needed=True)
+    text += f", and the new one requests {new_request}"
     # A sample of a container that is killed at its limit says too little about its need.
     if resource == MEMORY and any(
         was_oom_killed(pod, container.name) for pod in pods for container in pod.spec.containers

@@ -5,11 +5,12 @@
     Used by  3100m of 4000m on n1: Deployment api (2000m), DaemonSet logs (1100m)
 
 `evidence` is what kschedx knows about the pod. Its `shortage` says which resources are short on
-which nodes, and its `unit` formats all amounts of a resource alike. Start with `room_rows`.
+which nodes, and its `display_unit` formats all amounts of a resource alike. Start with `room_rows`.
 
-A shortage's `short_on_all_nodes` has the resources that all of its nodes lack, and `resource` is the
-scarcest. It is `are_nodes_too_small` if every node would lack room even with only its DaemonSets' pods. Its
-`other_rejection_groups` are the usable nodes that reject the pod for another cause.
+A shortage's `short_on_all_nodes` has the resources that all of its nodes lack, and `resource` is
+the scarcest. `are_nodes_too_small` is true if every node would lack room even with only its
+DaemonSets' pods. Its `other_rejection_groups` are the usable nodes that reject the pod for another
+cause.
 """
 
 from collections import Counter
@@ -139,7 +140,8 @@ def origin_row(origin: RequestOrigin, unit: Unit) -> Row:
     if origin.source is Source.LIMIT_RANGE:
         text = f"{container} sets no request, so it gets {after} from {origin.source_text}"
     elif origin.template_request:
-        text = f"{origin.source_text} raises {container} from {unit.format_number(origin.template_request)} to {after}"
+        before = unit.format_number(origin.template_request)
+        text = f"{origin.source_text} raises {container} from {before} to {after}"
     else:
         text = f"{origin.source_text} sets the request of {container} to {after}"
     return Row(Label.NEEDS, text)

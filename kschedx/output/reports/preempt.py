@@ -235,7 +235,7 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
         outcome = self._checked_outcome
         if outcome is None or outcome.placed >= outcome.waiting:
             return "Yes"
-        # `best` is the outcome of the most favourable order of events.
+        # `best_case` is the outcome of the most favourable order of events.
         if not outcome.best_case.placed:
             return "No"
         return "Only in part" if outcome.best_case.placed < outcome.waiting else "Perhaps"
@@ -313,7 +313,7 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
     def _describe_obstacle(self) -> str:
         """Return why preemption does not help, such as "no pod on n1 has a lower priority".
 
-        Only the nodes in `usable` count, such as those that the pod's node selector allows.
+        Only the nodes in `usable_nodes` count, such as those that the pod's node selector allows.
         """
         usable = set(self.usable_nodes)
         if self.partner:

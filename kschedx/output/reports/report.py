@@ -65,7 +65,7 @@ class Report(Record, kw_only=True):
 
     @property
     def limits(self) -> tuple[str, ...]:
-        """The `cut_short_clause` as a sentence for the footer of --details; empty if there is none."""
+        """The `cut_short_clause` as a sentence for the footer of --details; empty if none."""
         return (as_sentence(self.cut_short_clause),) if self.cut_short else ()
 
 

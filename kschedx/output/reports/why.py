@@ -131,7 +131,7 @@ class WhyReport(Report, kw_only=True):
     on_cron_job: Hidden[tuple[str, ...]] = ()
     """A sentence on what the pod that was asked about means for the later runs of its CronJob."""
     full_answer: Hidden[WhyReport | None] = None
-    """If the overview has only one row, the full answer about its `target`, for `report_to_show`."""
+    """If the overview has only one row, the full answer on its `target`, for `report_to_show`."""
 
     @property
     def report_to_show(self) -> WhyReport:
@@ -371,8 +371,8 @@ class WhyReport(Report, kw_only=True):
     @property
     def footer(self) -> str:
         """Sentences that name the replayed scheduler, and say if the real one agrees."""
-        # `replayed_with` is empty if Kueue was not replayed. `was_scheduler_replayed` says whether the
-        # scheduler was, for the queued workload or for its fixes.
+        # `replayed_with` is empty if Kueue was not replayed. `was_scheduler_replayed` says whether
+        # the scheduler was, for the queued workload or for its fixes.
         kueue_versions = (admission.replayed_with for admission in self.admissions)
         if kueue := next(filter(None, kueue_versions), ""):
             if self.shown_explanations or any(

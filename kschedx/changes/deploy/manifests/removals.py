@@ -127,8 +127,8 @@ def _knows_removals(plan: ApplyPlan, change: ManifestChange) -> bool:
 
 def _differ_in_fields(if_kept: Target, if_removed: Target) -> bool:
     """Return whether a workload differs between the plans, other than by losing its autoscaler."""
-    # `scaling` is set for an autoscaled workload. Its `why_autoscaler_is_off` says why the autoscaler does
-    # nothing after the apply, such as that it is deleted.
+    # `scaling` is set for an autoscaled workload. Its `why_autoscaler_is_off` says why the
+    # autoscaler does nothing after the apply, such as that it is deleted.
     if if_kept.scaling and if_removed.scaling:
         has_same_replicas = (
             if_kept.scaling.replicas_after_apply == if_removed.scaling.replicas_after_apply

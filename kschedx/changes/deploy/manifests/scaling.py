@@ -90,7 +90,8 @@ class Scaling(Record):
 
     def describe_drop(self, name: ObjectName) -> str:
         """Return the clause that says how far the replicas drop."""
-        return f"{name} would drop from {self.replicas_before_apply} to {format_count(self.replicas_after_apply, 'replica')}"
+        replicas_after = format_count(self.replicas_after_apply, "replica")
+        return f"{name} would drop from {self.replicas_before_apply} to {replicas_after}"
 
     @property
     def clause_after_drop(self) -> str:
@@ -100,7 +101,7 @@ class Scaling(Record):
         return f"{self.limits.autoscaler_text} then has to scale it up again"
 
     def describe_tested_replicas(self, subject: str) -> str:
-        """Return a clause on why the workload `subject` is tested with `final`, not `applied`."""
+        """Return a clause on why the workload `subject` is tested with `final_replicas`."""
         replicas = format_count(self.final_replicas, "replica")
         scaler = self.limits.autoscaler_text
         if self.is_idle:

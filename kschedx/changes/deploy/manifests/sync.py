@@ -158,7 +158,7 @@ class Sync(Record, dict=True):
         method = replace(self.method, verb=Verb.REPLACE if replaces else Verb.APPLY)
         # In a real cluster, the owners of an object's fields show how Flux has applied it.
         is_flux = self.manifests.deployer(manifest.key).is_server_side
-        # So Flux's default is needed only without a cluster, which `invented_node_count` stands for.
+        # So Flux's default is needed only without a cluster, when `invented_node_count` is set.
         wants_server_side = options.has(tool.server_side_option) or (
             is_flux and self.stored.invented_node_count
         )

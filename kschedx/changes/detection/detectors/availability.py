@@ -6,8 +6,8 @@ certain if it shows in every order. For example, 3 Ready pods, then 0, and 3 in 
 outage "Deployment shop/web would have no Ready pod for about 30s". A "loss" is a drop that lasts.
 
 An effect `is_change_target` if the change is meant to alter its workload, and `is_bystander` if the
-workload loses pods to a change that is not about it. It `is_expected_by_operator` if an operator expects the
-loss. Its `disruptions` are what has stopped its pods, such as an eviction.
+workload loses pods to a change that is not about it. It `is_expected_by_operator` if an operator
+expects the loss. Its `disruptions` are what has stopped its pods, such as an eviction.
 """
 
 import sys

@@ -216,7 +216,8 @@ def _data_fate(claims: Sequence[PersistentVolumeClaim], cluster: Snapshot) -> st
     """Return a clause that says what becomes of the data of deleted claims."""
     volumes = [cluster.get(PersistentVolume, claim.spec.volume_name) for claim in claims]
     policies = {volume and volume.spec.persistent_volume_reclaim_policy for volume in volumes}
-    # With `invented_node_count`, there is no real cluster, and so the reclaim policies are not known.
+    # With `invented_node_count`, there is no real cluster, and so the reclaim policies are not
+    # known.
     if "Delete" in policies and not cluster.invented_node_count:
         return "the volume and its data would be deleted too, as its reclaim policy is Delete"
     if policies == {"Retain"} and not cluster.invented_node_count:

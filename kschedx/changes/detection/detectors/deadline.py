@@ -37,8 +37,9 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
 
     for rollout in change.rollouts:
         if rollout.worst_run.complete and (missed := rollout.worst_run.missed_deadline) is not None:
+            run_time = format_age(int(rollout.run_report.seconds))
             clause = (
-                f"{rollout.change_text} may take about {format_age(int(rollout.run_report.seconds))} "
+                f"{rollout.change_text} may take about {run_time} "
                 f"and miss its progress deadline of {format_duration(missed.deadline_seconds)}, "
                 "which fails kubectl rollout status"
             )

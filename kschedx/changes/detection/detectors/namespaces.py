@@ -88,9 +88,9 @@ def is_namespace_loss(issue: Issue) -> bool:
 def mark_namespace_deletions(issues: Sequence[Issue], change: ChangeResult) -> Iterator[Issue]:
     """Yield all issues, and mark the deletions that are part of the deletion of a namespace.
 
-    The `namespace_deletion_clause` of such a risk is set to a clause on the namespace, with which the verdict then
-    begins. A namespace that a command names needs no risk of its own, because a user who accepts
-    the loss of its contents has accepted its deletion.
+    The `namespace_deletion_clause` of such a risk is set to a clause on the namespace, with which
+    the verdict then begins. A namespace that a command names needs no risk of its own, because a
+    user who accepts the loss of its contents has accepted its deletion.
     """
     names = _deleted_namespaces(change.writes, change.before)
     deleted = {name.name for name in names}

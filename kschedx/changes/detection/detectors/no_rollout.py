@@ -99,8 +99,8 @@ def _check_written_workloads(change: ChangeResult) -> Iterator[Issue]:
 def _is_affected(change: ChangeResult, target: Target, item: Rollable) -> bool:
     """Return whether the change may be to blame if the workload's next rollout gets stuck."""
     old = as_rollable(target.before)
-    # `also_tested_workloads` counts only without a real cluster. In a real one, a new template must answer for
-    # a deadlock, even if the manifests before the change (`check --base`) have it too.
+    # `also_tested_workloads` counts only without a real cluster. In a real one, a new template must
+    # answer for a deadlock, even if the manifests before the change (`check --base`) have it too.
     is_suspected = (
         target.shown_name in change.options.also_tested_workloads
         and change.before.invented_node_count
@@ -132,8 +132,8 @@ def _check_next_rollout(
         next_rollout = assess_alone(
             Rollout(change.control_plane, start.snapshot, versions), change.detect
         )
-        # A `is_problem` is a certain or a possible deadlock. One that `needs_recovery` comes only from
-        # pods that are not Ready today.
+        # An outcome `is_problem` if a deadlock is certain or possible. One that `needs_recovery`
+        # comes only from pods that are not Ready today.
         analysis = next_rollout.worst_rollout
         gets_stuck = analysis.outcome.is_problem and not analysis.needs_recovery
         obstacle = _summarize_rollout(next_rollout) if gets_stuck else None

@@ -45,7 +45,8 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     after = change.world.snapshot
     endpoints = Endpoints(change)
     changed = [target for target in change.targets if target.difference == CHANGED]
-    # `invented_node_count` stands for `check --no-cluster`, where the manifests have all known Services.
+    # `invented_node_count` stands for `check --no-cluster`, where the manifests have all known
+    # Services.
     if not (before.was_read(Service) or before.invented_node_count):
         for target in changed:
             if _may_leave_service(target, endpoints):

@@ -2,7 +2,7 @@
 
 For example, the rollouts of the changed workloads are simulated once, and are then read for
 deadlocks, for preemption and for doubts. A "target" is a workload of the manifests, and
-`target.shown` is its name as written there.
+`target.shown_name` is its name as written there.
 """
 
 from __future__ import annotations

@@ -38,7 +38,8 @@ class DiagnosedPod(Record, dict=True):
     @classmethod
     def of(cls, pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Self:
         """Replay the scheduler for the pod, without an autoscaler, and diagnose the result."""
-        # `is_from_unapplied_manifest` says that the pod comes from a manifest, and does not exist yet.
+        # `is_from_unapplied_manifest` says that the pod comes from a manifest, and does not exist
+        # yet.
         evidence = replace(
             evidence_without_autoscaler(scheduler, pod.pod, cluster),
             is_from_unapplied_manifest=True,

@@ -4,7 +4,7 @@ For example, a Job that asks for more GPUs than its ClusterQueue has would stay 
 This module builds the Workload object that Kueue would create for each job, and diagnoses it like a
 real one. A job that only has to wait for its turn is not reported.
 
-The evidence has a `fit` if the job's pods were tried on the nodes.
+The evidence has a `node_fit` if the job's pods were tried on the nodes.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -162,7 +162,7 @@ class KueueJobs(Record, dict=True):
                 continue
             evidence = job.evidence
             headline = f"the admission of {job.name} is not checked"
-            # A `makes_verdict_uncertain` gap makes the verdict on quota uncertain. Any other only deserves a note.
+            # A gap that leaves the verdict on quota certain only deserves a note.
             gaps = [part for part in evidence.verdict.not_checked if part.makes_verdict_uncertain]
             # Other Workloads that were not read affect only when this job gets its turn.
             if gaps and all(

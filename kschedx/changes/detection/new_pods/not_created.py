@@ -2,7 +2,7 @@
 
 The API server may accept a Deployment and still refuse its pods, for example because of a
 ResourceQuota or a missing PriorityClass. Each result is a `RiskOrigin`: the written object, with a
-headline, the cause, and the fields that may be at fault (`suspects`).
+headline, the cause, and the fields that may be at fault (`suspect_fields`).
 """
 
 from collections.abc import Iterator

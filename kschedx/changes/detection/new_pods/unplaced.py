@@ -143,7 +143,7 @@ def _pods_without_volume(applied: SimulatedApply) -> Iterator[RiskOrigin]:
 def _waiting_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[RiskOrigin]:
     """Report the jobs whose PodGroup Volcano would not start."""
     for job in jobs:
-        # A job that could not be replayed has no group. A `is_problem` is a state in which it waits.
+        # A job that could not be replayed has no group. A state `is_problem` if the job waits.
         if (group := job.group) is not None and group.state.is_problem:
             member_rows = (
                 Row(Label.NODES, f"{pods}: {why}") for pods, why in group.members_by_reason()

@@ -37,7 +37,7 @@ def end_state_beyond_blockers(run: DrainRun, blockers: Blockers | None) -> Drain
         return run.end_state
     initial = blockers.stuck_run.world.initial
     unblocked_end = describe_drain(blockers.run_without_budgets).end_state
-    # `blockers.pods` has one blocked pod for each blocking budget, by the budget's key.
+    # `pod_by_budget` has one blocked pod for each blocking budget, by the budget's key.
     budget_keys = set(filter(initial.pod_keys_of_budget, blockers.pod_by_budget))
     covered_pods = (live for key in budget_keys for live in initial.pods_of_budget(key))
     blocking_workloads = {initial.store.workload_of(live) for live in covered_pods}

@@ -13,6 +13,7 @@ from typing import Final, Self, cast
 
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import OnProgress, no_progress
+from kschedx.changes.scenarios.drain.failing_workloads import is_bound_to_fail
 from kschedx.changes.scenarios.drain.kubectl import (
     BlockReason,
     DrainedNode,
@@ -36,7 +37,6 @@ from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
 from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from kschedx.model.cluster.workloads.budgets import never_allows_eviction
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.model.cluster.workloads.pod_counts import has_failure_on_record
 from kschedx.replay.simulate import nodes
 from kschedx.replay.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.replay.simulate.change import Action, Change, EvictByTaints, Wait
@@ -135,32 +135,6 @@ class Maintenance(Scenario):
         return sorted(selected.difference(self.nodes))
 
 
-def already_failing_workloads(world: World) -> set[Owner]:
-    """Return the workloads that get a new Ready pod, although they were failing at the start."""
-    initial = world.initial
-    with_new_ready_pod = {event.workload for event in world.events if event.code == "ready"}
-
-    def was_failing(owner: Owner) -> bool:
-        pods = [live for live in initial.store.pods_of_workload(owner) if live.active]
-        # A pod in `just_started` has only just started, so it is too early to say that it fails.
-        if any(
-            not live.ready and live.key not in initial.unready_pods.just_started for live in pods
-        ):
-            return True
-        workload = initial.store.workloads.get(owner)
-        if workload is None or len(pods) >= workload.desired_pods:
-            return False
-        return has_failure_on_record(initial.snapshot, workload)
-
-    return set(filter(was_failing, world.watched & with_new_ready_pod))
-
-
-def is_bound_to_fail(world: World, live: LivePod) -> bool:
-    """Return whether a new pod is of an unchanged revision that has long had no Ready pod."""
-    is_changed = world.store.workload_of(live) in world.target_workloads
-    return not is_changed and world.initial.unready_pods.is_bound_to_fail(live, world.snapshot)
-
-
 class Drain(Action):
     """Drain nodes, replace them in an upgrade, and wait until the last new pods have started."""
 
@@ -203,7 +177,7 @@ class NodeEvent(Record):
 
     at: Seconds
     action: str
-    """One of "cordoned", "removed", "added", "uncordoned", or a drain's `DrainedNode.outcome_code`."""
+    """One of "cordoned", "removed", "added", "uncordoned", or a `DrainedNode.outcome_code`."""
     node: str
     pod_events_before_count: int
     """Number of pod events that happened before this one."""
@@ -560,7 +534,7 @@ class _Drainer:
             self._add_node(f"new-{self._new_node_count}", like)
 
     def _add_node(self, name: str, like: str) -> None:
-        """Add an upgraded node that copies the next of `nodes_to_copy`, or else the old node `like`."""
+        """Add an upgraded node that copies the next of `nodes_to_copy`, or else the node `like`."""
         self._record("added", name)
         old = self._plan.snapshot.all(Node)[like]
         replacement = self._plan.replacement or NodeReplacement()
@@ -605,8 +579,8 @@ class _Drainer:
     def _advance_clock(self, seconds: int) -> None:
         """Run the simulation for this many seconds.
 
-        If `Timing.idle_limit_seconds` is set, run until the cluster is idle instead. That setting is
-        used to reproduce recordings of real clusters.
+        If `Timing.idle_limit_seconds` is set, run until the cluster is idle instead. That setting
+        is used to reproduce recordings of real clusters.
         """
         if self._plan.timing.idle_limit_seconds is not None:
             self.simulation.run()

@@ -9,12 +9,10 @@ of the answer, such as "Harm: ..." or "Unsure: ...".
 from collections.abc import Iterator
 
 from kschedx.base.words import format_count, inflect, join_few_names
+from kschedx.changes.scenarios.drain.failing_workloads import already_failing_workloads
 from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.local_data import zonal_pods
-from kschedx.changes.scenarios.drain.maintenance import (
-    SimulatedMaintenance,
-    already_failing_workloads,
-)
+from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.scenarios.summary import already_failing_rows, assumption_row

@@ -51,16 +51,17 @@ class DecidingRuns(Record):
     worst_run: SimulatedMaintenance
     """The run that the answer describes. It succeeds only if all simulated variants do."""
     best_run: SimulatedMaintenance | None = None
-    """A run that succeeds although `worst` fails; None if there is none."""
+    """A run that succeeds although `worst_run` fails; None if there is none."""
     depends_on: tuple[str, ...] = ()
-    """Clauses for the user on what decides between `worst` and `best`.
+    """Clauses for the user on what decides between `worst_run` and `best_run`.
 
-    Empty if there is no `best`, or if the reason why `worst` fails already explains the doubt.
+    Empty if there is no `best_run`, or if the reason why `worst_run` fails already explains the
+    doubt.
     """
     stuck_earlier: SimulatedMaintenance | None = None
     """A run that gets stuck at another obstacle, which may not be real; None if there is none.
 
-    `worst` is then the same drain without that obstacle, and still gets stuck.
+    `worst_run` is then the same drain without that obstacle, and still gets stuck.
     """
 
 
@@ -336,7 +337,7 @@ class Blockers(Record):
     stuck_run: SimulatedMaintenance
     """The drain as the user has asked for it."""
     run_with_options: SimulatedMaintenance
-    """The same drain with the options that kubectl asks for; `stuck` if none is missing."""
+    """The same drain with the options that kubectl asks for; `stuck_run` if none is missing."""
     pod_by_budget: Mapping[str, UnevictedPod]
     """One blocked pod for each budget that stops the drain, by the budget's "namespace/name"."""
     run_without_budgets: SimulatedMaintenance | None

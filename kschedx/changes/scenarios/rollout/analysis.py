@@ -76,16 +76,16 @@ class RolloutAnalysis(Record, dict=True):
     after_wait: SimulatedRollout
     """The worst run if every wait of the controller, such as for a hook, ends at once.
 
-    In `worst`, such a wait never ends.
+    In `worst_run`, such a wait never ends.
     """
     blocking_new_pod: NewPod | None = None
-    """The hypothetical new pod that blocks the rollout in `worst`; None if there is none."""
+    """The hypothetical new pod that blocks the rollout in `worst_run`; None if there is none."""
     arrivals: ArrivalSearch | None = None
     """The search for a newly created pod that would block the rollout; None if not searched."""
     replicas_drop: bool = False
     """Whether applying the change lowers the replicas, until an autoscaler raises them again."""
     tests_blame: bool = False
-    """Whether `run` blames competitors only after a test, which costs further simulations."""
+    """Whether `run_report` blames competitors only after a test, which costs more simulations."""
 
     @classmethod
     def of_run(cls, run: SimulatedRollout) -> Self:
@@ -187,13 +187,13 @@ class RolloutAnalysis(Record, dict=True):
 
     @cached_property
     def run_report(self) -> RolloutRun:
-        """The description of `worst`, as it was simulated."""
+        """The description of `worst_run`, as it was simulated."""
         run = describe(self.worst_run)
         return with_tested_blame(self.worst_run, run) if self.tests_blame else run
 
     @cached_property
     def shown_run_report(self) -> RolloutRun:
-        """`run` as an answer reports it, which allows for what the simulation leaves out."""
+        """`run_report` as an answer reports it, which allows for what the simulation leaves out."""
         run = self.run_report
         # The run proves nothing if the pods depend on scheduler plugins that kschedx lacks.
         if plugins := self.scheduler.not_modelled(self.cluster.view(self.pod)):

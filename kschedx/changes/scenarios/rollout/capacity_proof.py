@@ -115,8 +115,8 @@ class CapacityProof:
         except CycleError:
             self._allows_proofs = False
             return
-        # A `prefilter_rejection` rules out all nodes at once. A rule that is `not_checked` spoils every
-        # proof.
+        # A `prefilter_rejection` rules out all nodes at once. A rule that is `not_checked` spoils
+        # every proof.
         if rules.prefilter_rejection is None:
             self._allows_proofs = self._allows_proofs and not rules.not_checked
             depends_on_other_nodes = self._scheduler.depends_on_other_nodes(pod, self._cluster)

@@ -341,8 +341,8 @@ class DeadlockCause(Record, dict=True):
         if stuck_pod in rollout.new_pods and lacks_node_or_volume:
             return True
         return any(
-            # `requested_amount` is 0 if the quota refuses the pod for a missing request, and not for lack of
-            # room.
+            # `requested_amount` is 0 if the quota refuses the pod for a missing request, and not
+            # for lack of room.
             isinstance(refusal, QuotaRefusal)
             and refusal.requested_amount
             and refusal.resource != REPLICA_SETS

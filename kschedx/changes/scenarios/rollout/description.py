@@ -78,7 +78,7 @@ def _classify_outcome(rollout: SimulatedRollout, end_state: Outcome) -> RolloutO
         return RolloutOutcome.NOT_CHECKED
     if end_state.stop is None:
         return RolloutOutcome.COMPLETES
-    # `held_by` says why the rollout stops on purpose, such as at a partition; else it is empty.
+    # `hold_reason` is set if the rollout stops on purpose, such as at a partition.
     return RolloutOutcome.HELD if rollout.hold_reason else RolloutOutcome.DEADLOCK
 
 

@@ -4,9 +4,9 @@ The result is a `Summary`. Its symptom and cause say what gets stuck and why. It
 lines with further facts, such as "Harm: ..." or "Strategy: ...". Its outlook describes the state in
 which the rollout ends, such as "The 3 old pods keep serving."
 
-An outcome is a `is_problem` if the rollout gets stuck or may do so. `may_not_finish` also covers a
-rollout that could not be checked. The world's `target_workloads` are the workloads that the change alters
-on purpose.
+An outcome `is_problem` if the rollout gets stuck or may do so. `may_not_finish` also covers a
+rollout that could not be checked. The world's `target_workloads` are the workloads that the change
+alters on purpose.
 """
 
 from collections import Counter

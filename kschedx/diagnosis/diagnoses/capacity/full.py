@@ -6,8 +6,8 @@ the scarcest one. A class's `describe_lack` is the clause for the answer's first
 "all 3 nodes have too little free cpu", and `shared_reason` is that for a list of many pods. `rows`
 are the labelled lines of the answer, and `remarks` are extra sentences for --details.
 
-A shortage's `short_on_all_nodes` has the resources that all of its nodes lack. It is `are_nodes_too_small` if
-every node would lack room even with only its DaemonSets' pods.
+A shortage's `short_on_all_nodes` has the resources that all of its nodes lack.
+`are_nodes_too_small` is true if every node would lack room even with only its DaemonSets' pods.
 """
 
 from collections import Counter
@@ -259,7 +259,8 @@ class ResourceUsedUp(LacksRoom):
 
     def _describe_free(self, evidence: Evidence) -> str:
         """Return words such as "no free GPUs" or "too few free GPUs"."""
-        return f"{'too few' if self.most_free else 'no'} free {evidence.display_unit(self.resource).noun}"
+        unit = evidence.display_unit(self.resource)
+        return f"{'too few' if self.most_free else 'no'} free {unit.noun}"
 
     def _describe_gpu_model(self, evidence: Evidence) -> str:
         """Return words such as " of model T4", if all of the nodes have that one model of GPU."""
@@ -279,7 +280,8 @@ class ResourceUsedUp(LacksRoom):
         lack = f"{self._describe_free(evidence)}{model}"
         size = shortage.largest_allocatable(self.resource)
         if len(shortage.nodes) == 1 and size > 1 and not self.most_free:
-            lack = f"none of its {evidence.display_unit(self.resource).format_with_noun(size)}{model} free"
+            unit = evidence.display_unit(self.resource)
+            lack = f"none of its {unit.format_with_noun(size)}{model} free"
         return describe_nodes_without_room(evidence, f"has {lack}", f"have {lack}")
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -309,8 +311,9 @@ def _scattered_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
         and resource not in (CPU, MEMORY)
         and total >= shortage.requested_amount(resource)
     ):
+        unit = evidence.display_unit(resource)
         text = (
-            f"{evidence.display_unit(resource).format_with_noun(total)} on {len(shortage.nodes)} nodes together, "
+            f"{unit.format_with_noun(total)} on {len(shortage.nodes)} nodes together, "
             "but a pod needs all of its request on one"
         )
         yield Row(Label.FREE, text, is_from_simulation=True)

@@ -2,8 +2,9 @@
 
 These diagnoses answer with a *headline* such as "all 3 nodes have too little free cpu, and pool
 general is at its maximum size", followed by labelled rows with the numbers. They read
-`evidence.shortage`. Its `nodes` are those that the pod may use but that lack room, and its `others`
-are groups of usable nodes that reject the pod for another reason, such as a cordon.
+`evidence.shortage`. Its `nodes` are those that the pod may use but that lack room, and its
+`other_rejection_groups` are groups of usable nodes that reject the pod for another reason, such as
+a cordon.
 """
 
 from collections.abc import Iterable, Iterator
@@ -117,7 +118,8 @@ class LacksRoom(Diagnosis):
         refusal = self.why_no_new_node(evidence)
         if not refusal:
             return lack
-        # With `others`, `describe_lack` has two clauses already, so use a shorter one.
+        # With `other_rejection_groups`, `describe_lack` has two clauses already, so use a shorter
+        # one.
         if shortage_of(evidence).other_rejection_groups:
             return f"no usable node has room for it, and {refusal}"
         return f"{lack}, and {refusal}"
@@ -125,8 +127,9 @@ class LacksRoom(Diagnosis):
     def why_no_new_node(self, evidence: Evidence) -> str:
         """Return a clause on why the autoscaler adds no node; empty if that is not the problem."""
         scale_up = evidence.scale_up
-        # The autoscaler's own event may blame a `taint_text`, or a `unmet_requirements_text`: requirements of the pod
-        # that no node group meets. Both are words, and empty if the event does not say so.
+        # The autoscaler's own event may blame a `taint_text`, or an `unmet_requirements_text`:
+        # requirements of the pod that no node group meets. Both are words, and empty if the event
+        # does not say so.
         if scale_up is not None and scale_up.event is not None and scale_up.event.taint_text:
             return f"{scale_up.autoscaler} adds no node because of {scale_up.event.taint_text}"
         if (

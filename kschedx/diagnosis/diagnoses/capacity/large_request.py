@@ -6,9 +6,10 @@ LimitRange or a webhook. Both read `evidence.shortage`, which says what the pod'
 `describe_lack` is the clause for the answer's first sentence, and `shared_reason` that for a list
 of many pods. Amounts are in millicores for cpu, and in bytes for memory.
 
-A shortage's `short_on_all_nodes` has the resources that all of its nodes lack, and its `other_rejection_groups` the
-usable nodes that reject the pod for another cause. It is `are_nodes_too_small` if every node would lack room
-even with only its DaemonSets' pods, and `exceeds_every_node` asks the same about one resource.
+A shortage's `short_on_all_nodes` has the resources that all of its nodes lack, and its
+`other_rejection_groups` the usable nodes that reject the pod for another cause.
+`are_nodes_too_small` is true if every node would lack room even with only its DaemonSets' pods, and
+`exceeds_every_node` asks the same about one resource.
 """
 
 from collections.abc import Iterator, Sequence
@@ -200,7 +201,8 @@ class PodTooLarge(LacksRoom):
         size = unit.format_number(self.largest)
         if self.requested <= self.largest:
             size = f"{unit.format_number(self.usable)} beside its DaemonSets"
-        return f"it requests {unit.format_with_noun(self.requested, needed=True)}, and {node} has {size}"
+        request = unit.format_with_noun(self.requested, needed=True)
+        return f"it requests {request}, and {node} has {size}"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = shortage_of(evidence)
@@ -451,4 +453,5 @@ class RequestRaised(LacksRoom):
         )
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"{self.origin_of_request(evidence).source_text} raises its {self.resource} request too high"
+        origin = self.origin_of_request(evidence)
+        return f"{origin.source_text} raises its {self.resource} request too high"

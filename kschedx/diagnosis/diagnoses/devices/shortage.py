@@ -6,8 +6,8 @@ they do not suit the claim. `evidence` holds the result of replaying the schedul
 A diagnosis words that result as a `reason` for the headline, and as labelled `rows` below it.
 
 A request's findings count the devices of one node: `matching_count` suit the request, `free` of
-them can be allocated, and `missing_count` more are needed. `count` is the number that the pod requests,
-or None if it asks for all matching devices.
+them can be allocated, and `missing_count` more are needed. `count` is the number that the pod
+requests, or None if it asks for all matching devices.
 """
 
 from collections.abc import Iterable, Iterator

@@ -6,8 +6,8 @@ unless the diagnosis applies. It reads a `StartProgress`, which sums up the pod'
 and the state of its node.
 
 The progress's `container` is the one that fails, or else the init container that runs. Its
-`setup_failure` is an event about the volumes or the sandbox, and `seconds_on_node` is the time since the
-pod got its node. `node_down` means that the node is gone or has stopped reporting.
+`setup_failure` is an event about the volumes or the sandbox, and `seconds_on_node` is the time
+since the pod got its node. `node_down` means that the node is gone or has stopped reporting.
 """
 
 from collections.abc import Iterator

@@ -6,9 +6,9 @@ word phrases such as "every node that it may use" or "in zones a and b".
 `evidence` holds the result of replaying the scheduler for one Pending pod. Each node rejects the
 pod for one or more *causes*. `evidence.funnel` groups the nodes by their main cause. Its
 `remaining_groups` has the nodes that the pod may use, because nothing permanent, such as a label or
-a taint, rules them out, and `excluded_groups` has the rest. A node is *unavailable* if it is cordoned,
-unhealthy, starting or about to be removed: its group then has the stage `STATE`, or it is in
-`funnel.unavailable`.
+a taint, rules them out, and `excluded_groups` has the rest. A node is *unavailable* if it is
+cordoned, unhealthy, starting or about to be removed: its group then has the stage `STATE`, or it is
+in `funnel.unavailable`.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -4,7 +4,8 @@ For example, the pod selects `disktype=sdd`, and the nodes have `disktype=ssd`. 
 result of replaying the scheduler for the pod. Each node that does not match has a
 `NodeAffinityMismatch`, which lists the `FailedRequirement`s (also called *rules*) that the node
 fails. Its `alternatives` is the number of node affinity terms, of which one must match.
-`funnel.excluded` has the nodes that an earlier check, such as that of volumes, has ruled out.
+`funnel.excluded_groups` has the nodes that an earlier check, such as that of volumes, has ruled
+out.
 
 The functions at the top find and describe these rules, and guess what a misspelt one means. The
 diagnoses follow. Each `recognize` returns None unless its diagnosis applies.
@@ -308,8 +309,9 @@ class NoMatchingNode(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         causes = label_mismatches(evidence)
         if not causes:
-            # With a `input_gap`, the input lacks the pod's affinity, as the output of `kubectl describe`
-            # does. This diagnosis is then tried only if the scheduler's message proves it.
+            # With an `input_gap`, the input lacks the pod's affinity, as the output of
+            # `kubectl describe` does. This diagnosis is then tried only if the scheduler's message
+            # proves it.
             return cls((), "") if evidence.input_gap else None
         tainted = {node for node, _ in evidence.causes.on_nodes(UntoleratedTaint)}
         closest = min(causes, key=lambda node: (len(causes[node].failed), node in tainted))

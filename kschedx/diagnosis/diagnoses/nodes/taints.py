@@ -5,8 +5,8 @@ not-ready, are covered by `unavailable.py`.
 
 `evidence` holds the result of replaying the scheduler for the pod. `evidence.funnel` groups the
 nodes by the main cause for which each rejects the pod: `remaining_groups` has the nodes that come
-closest, and `excluded_groups` those that fail an earlier check, such as the nodeSelector. Each `recognize`
-returns None unless its diagnosis applies.
+closest, and `excluded_groups` those that fail an earlier check, such as the nodeSelector. Each
+`recognize` returns None unless its diagnosis applies.
 """
 
 from collections.abc import Iterator

@@ -7,7 +7,7 @@ kschedx *replays* the scheduler: it computes what the real one would decide. Her
 (`SchedulerSilent`). Otherwise the pod simply fits (`FitsNow`). Each `recognize` returns None unless
 its diagnosis applies.
 
-The attempt's `feasible_nodes` nodes are those that the pod fits, and its `best_nodes` the best of them.
+The attempt's `feasible_nodes` are those that the pod fits, and its `best_nodes` the best of them.
 """
 
 import re

@@ -213,7 +213,7 @@ class FieldsNotRead(NotReplayed):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        # `gap` says which of the fields that a replay needs are missing from the input.
+        # `input_gap` says which of the fields that a replay needs are missing from the input.
         return (
             None
             if evidence.input_gap is None

@@ -64,7 +64,8 @@ class KindsNotRead(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        # `pre_enqueue_rejection` is the verdict of a check that comes before the scheduler even tries the pod.
+        # `pre_enqueue_rejection` is the verdict of a check that comes before the scheduler even
+        # tries the pod.
         may_be_held = (
             evidence.attempt.pre_enqueue_rejection is not None
             and evidence.attempt.outcome is NOT_CHECKED

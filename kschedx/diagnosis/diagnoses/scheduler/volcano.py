@@ -2,8 +2,8 @@
 
 A *gang* is a PodGroup whose pods must start together, so a pod that fits can wait for another that
 does not. kschedx replays Volcano's whole scheduling session. `evidence.attempt.batch` has the
-result for every gang, and `evidence.attempt.prefilter` has the causes of this pod that are not
-about a single node, such as a full queue.
+result for every gang, and `evidence.attempt.prefilter_rejection` has the causes of this pod that
+are not about a single node, such as a full queue.
 """
 
 from collections.abc import Iterable

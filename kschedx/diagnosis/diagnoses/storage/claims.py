@@ -5,7 +5,7 @@ volume? They also word shared rows, such as "Needs: a volume of class fast, with
 
 `evidence` holds the result of replaying the scheduler for the pod. `evidence.causes` has every
 reason for which each node rejects the pod, and `evidence.funnel` groups the nodes by their main
-reason. `evidence.attempt.winners` is not empty if the pod gets a node.
+reason. `evidence.attempt.best_nodes` is not empty if the pod gets a node.
 """
 
 from collections.abc import Iterator, Mapping

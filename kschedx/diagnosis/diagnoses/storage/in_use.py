@@ -88,7 +88,8 @@ class VolumeElsewhere(ClaimDiagnosis):
     def state(self, evidence: Evidence) -> str:
         node = evidence.pod.spec.node_name
         if not node:
-            return f"fits {join_best_node_names(evidence.attempt.best_nodes)}, but could not start there"
+            node_names = join_best_node_names(evidence.attempt.best_nodes)
+            return f"fits {node_names}, but could not start there"
         return f"is Pending on {node}" if self.unchecked_driver else f"cannot start on {node}"
 
     def reason(self, evidence: Evidence) -> str:
@@ -103,7 +104,8 @@ class VolumeElsewhere(ClaimDiagnosis):
         is_leaving = self.users_are_terminating(evidence)
         yield Row(
             Label.NEEDS,
-            f"claim {self.claim_name}, whose volume only one node can use at a time (Multi-Attach error)",
+            f"claim {self.claim_name}, whose volume only one node can use at a time "
+            "(Multi-Attach error)",
         )
         if self.users:
             users = pod_names(self.users, evidence)

@@ -6,8 +6,8 @@ Its `needs` say what the pod waits for, so that kschedx can go on to examine the
 should provide it, such as the driver's own pods.
 
 `evidence.attempt` is the scheduler's replayed attempt. Its `traces` has the nodes that it checked,
-`feasible_nodes` those that the pod fits, and `best_nodes` the best of these. A *static* StorageClass has no
-provisioner.
+`feasible_nodes` those that the pod fits, and `best_nodes` the best of these. A *static*
+StorageClass has no provisioner.
 """
 
 import re
@@ -387,7 +387,8 @@ class VolumeNotCreated(ClaimDiagnosis):
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        text = f"the provisioner {self.driver} has not created the volume for its claim {self.claim_name}"
+        volume = f"the volume for its claim {self.claim_name}"
+        text = f"the provisioner {self.driver} has not created {volume}"
         return text if self.overdue else f"{text} yet"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:

@@ -107,9 +107,10 @@ class ClaimMissing(ClassDiagnosis):
         return cls(cause.claim, usable_classes(evidence.snapshot), creator, quota)
 
     def reason(self, evidence: Evidence) -> str:
+        text = f"its claim {self.claim_name} does not exist"
         if self.quota:
-            return f"its claim {self.claim_name} does not exist, and ResourceQuota {self.quota} forbids it"
-        return f"its claim {self.claim_name} does not exist"
+            return f"{text}, and ResourceQuota {self.quota} forbids it"
+        return text
 
     def shared_reason(self, evidence: Evidence) -> str:
         if self.creator:

@@ -6,7 +6,7 @@ reads the error that the controller has *recorded* in a condition or an event. M
 need little more than a `code`, by which their base class `Refused` picks the matching refusal.
 
 The *subject* is the workload in question. Its `state.not_created` has the reasons why pods are not
-created. Such a reason has a `report` only if it is recorded, and not replayed.
+created. Such a reason has a `reported_message` only if it is recorded, and not replayed.
 """
 
 from collections.abc import Iterable, Iterator

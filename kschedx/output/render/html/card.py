@@ -122,7 +122,7 @@ def _table(table: EffectTable) -> Markup:
         cells = (tag("td", text) for text in (*line.cells, line.note))
         classes = _classes("waits" if line.is_serious else "", is_detail=line.is_detail)
         rows.append(tag("tr", *cells, class_=classes))
-    # `rest` sums up the workloads that only the details list.
+    # `hidden_line_summaries` sum up the workloads that only the details list.
     summary = (
         tag("p", " ".join(table.hidden_line_summaries), class_=_SHORT_CLASS)
         if table.hidden_line_summaries

@@ -139,7 +139,8 @@ def effect_statements(effects: Sequence[Effect], *, serious: bool) -> Iterator[B
     different places in the answer.
     """
     for index, effect in enumerate(effects):
-        # It has too few Ready pods at some time (`has_ready_pod_drop`), or something has stopped pods of it.
+        # It has too few Ready pods at some time (`has_ready_pod_drop`), or something has stopped
+        # pods of it.
         loses_pods = effect.has_ready_pod_drop or effect.disruptions
         if effect.is_serious == serious and loses_pods:
             yield BriefStatement("fewer-ready-pods", effect_sentence(effect), f"/effects/{index}")

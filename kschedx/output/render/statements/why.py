@@ -189,7 +189,8 @@ def _entry_statements(
                 yield from _would_help_statements(cause, proof)
             continue
 
-        # `first_faulty_workload` is set if the cause is about workloads themselves, not about their pods.
+        # `first_faulty_workload` is set if the cause is about workloads themselves, not about their
+        # pods.
         summary = summaries.get(cause.owners[0] if cause.first_faulty_workload else cause.target)
         reason = cause.reason if entry.text else ""
         text = ": ".join(filter(None, (entry.key, entry.title, reason)))

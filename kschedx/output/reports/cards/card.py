@@ -36,7 +36,7 @@ class CardEntry(Record):
     """Further text below the title."""
     rows: tuple[Row, ...] = ()
     is_detail: bool = False
-    """Whether only --details shows the entry. `Card.omitted_entries_text` counts such entries instead."""
+    """Whether only --details shows the entry. `Card.omitted_entries_text` counts such entries."""
 
 
 class TimelineEvent(Record):

@@ -59,7 +59,7 @@ def _what_to_do(report: RolloutReport) -> WhatToDo:
     is_beforehand = has_simulated_fix and not (report.is_under_way or recreates_pods or is_held)
     heading = "What to do before the rollout" if is_beforehand else "What to do"
     fixes = Fixes(report.fixes, report.avoid, report.rejected_fixes, check=report.check_rows)
-    # The lack of a fix is mentioned only if the rollout gets stuck, so that one was `searched_for_fixes` for.
+    # The lack of a fix is mentioned only if the rollout gets stuck, so one was searched for.
     return WhatToDo(fixes, heading, is_fix_needed=report.searched_for_fixes)
 
 

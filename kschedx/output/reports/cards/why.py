@@ -6,8 +6,8 @@ and only lists any other causes. For all Pending pods, it is an "overview" that 
 With --details, each listed cause gets a card of its own.
 
 An `admission` explains a job that waits for Kueue. `creation_fixes` are the fixes for the workload
-itself, and not for its pods. `finding` says whether there is a problem to report. A pod is `is_stuck_on_node`
-if it has a node but does not start there.
+itself, and not for its pods. `finding` says whether there is a problem to report. A pod
+`is_stuck_on_node` if it has a node but does not start there.
 """
 
 from collections.abc import Iterator
