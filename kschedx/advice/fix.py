@@ -254,7 +254,7 @@ class Fix(Record):
         )
 
     def with_other_nodes(self, feasible: Sequence[str], pod: Pod, cluster: ClusterView) -> Self:
-        """Return the fix with `other_nodes` set, from the `feasible` nodes of the changed pod.
+        """Return the fix with `lower_scoring_nodes` set, from the changed pod's `feasible` nodes.
 
         Nodes to which the pod's volumes could not be attached are left out.
         """

@@ -5,9 +5,10 @@ and then the kind of fix decides. After that, `PREFERENCES` move some fixes forw
 the culprit, which is the recent change that is to blame. For example, if a new pod template caused
 the problem, undoing it comes before adding nodes.
 
-A culprit consists of "suspects", which are single changes. A suspect `is_own` if it is a change of
-the pod's own workload, and has a `earlier_revision` if it is a past rollout. `problem.asked_priority` is
-the edit that `kschedx preempt` has found or was asked about, and None for other commands.
+A culprit consists of "suspects", which are single changes. A suspect `is_own_workload` if it is a
+change of the pod's own workload, and has an `earlier_revision` if it is a past rollout.
+`problem.asked_priority` is the edit that `kschedx preempt` has found or was asked about, and None
+for other commands.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

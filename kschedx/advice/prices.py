@@ -57,7 +57,8 @@ def estimate_restart(edits: Sequence[Edit], scope: FixScope) -> RestartPrice:
 def with_price(candidate: Fix, scope: FixScope) -> Fix:
     """Return the candidate with its steps, its kind, and the costs that its outcome lacks.
 
-    `scope` has the pending pod, its cluster, and the outcome without any fix (`outcome_without_fix`).
+    `scope` has the pending pod, its cluster, and the outcome without any fix
+    (`outcome_without_fix`).
     """
     pod = scope.pod
     cluster = scope.cluster

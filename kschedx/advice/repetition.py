@@ -76,7 +76,8 @@ def _describe_relapse(repetition: Repetition) -> str:
     if repetition.next_rollout_stop is not None:
         gets = "gets" if repetition.is_certain else "can get"
         fate = _NEW_POD_FATES[repetition.next_rollout_stop.code]
-        return f"the next rollout {gets} stuck, because a new {repetition.next_rollout_stop.blocked_object_noun} {fate}"
+        noun = repetition.next_rollout_stop.blocked_object_noun
+        return f"the next rollout {gets} stuck, because a new {noun} {fate}"
     if repetition.evicted_workloads:
         evicts = "evicts" if repetition.is_certain else "can evict"
         names = [

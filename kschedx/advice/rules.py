@@ -2,8 +2,9 @@
 
 A fix can work in a simulation and still be bad advice, such as buying a node when a misspelt label
 could be corrected. Each entry of `FIX_RULES` has a name, a reason for the user, and a condition
-that is true if a candidate breaks the rule. Such a candidate is dropped, or with `keeps_fix_in_details`
-shown only with --details. A condition named by `is_outdone` also gets the competing fixes.
+that is true if a candidate breaks the rule. Such a candidate is dropped, or with
+`keeps_fix_in_details` shown only with --details. A condition named by `is_outdone` also gets the
+competing fixes.
 
 A fix `is_partial` if its trial shows that it does not solve the whole problem. Its `rule` is empty
 unless it breaks one. `corrects_mistake` holds if it corrects the user's planned change itself, and

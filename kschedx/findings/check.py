@@ -5,9 +5,10 @@ and doubts, which are things that could not be checked. Each has an origin, the 
 it, and becomes a `Finding` about that object. `compare_with_base` then sets aside the findings that
 the base has too. The base is the version of the manifests that was applied last (--base).
 
-An "assumed" cluster is the one that `check --no-cluster` invents; only it has `invented_node_count`. A
-finding's `about` tells it from others of its rule and object. It is `NEXT_ROLLOUT` if the problem
-would only stop a later rollout. Its `suspects` are the fields that may be at fault.
+An "assumed" cluster is the one that `check --no-cluster` invents; only it has
+`invented_node_count`. A finding's `about` tells it from others of its rule and object. It is
+`NEXT_ROLLOUT` if the problem would only stop a later rollout. Its `suspect_fields` are the fields
+that may be at fault.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -541,7 +542,8 @@ def _in_terms_of_manifest(issue: Issue, applied: SimulatedApply) -> Issue:
 def _with_note_on_replicas(origin: RiskOrigin, topic: RiskTopic, target: Target) -> RiskOrigin:
     """Add a note if the workload was tested with an autoscaler's replicas, not the manifest's."""
     depends_on_replicas = topic.prevents_scheduling or topic.is_conditional
-    # `replicas_during_dip` is set if the apply lowers the replicas until the autoscaler raises them again.
+    # `replicas_during_dip` is set if the apply lowers the replicas until the autoscaler raises them
+    # again.
     is_next_rollout_with_dip = (
         origin.about == NEXT_ROLLOUT and target.replicas_during_dip is not None
     )

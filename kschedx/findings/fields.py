@@ -1,8 +1,8 @@
 """Finds the line in the manifests that a finding of `kschedx check` should point at.
 
-A finding lists the fields that may be at fault (`suspect_fields`), such as the pod's nodeSelector. This
-module looks them up in the text of the files, so that the report can quote the line. It also gives
-the position at which each object begins.
+A finding lists the fields that may be at fault (`suspect_fields`), such as the pod's nodeSelector.
+This module looks them up in the text of the files, so that the report can quote the line. It also
+gives the position at which each object begins.
 """
 
 from collections.abc import Iterable, Iterator
@@ -35,13 +35,13 @@ def places_of(manifests: Manifests) -> dict[ObjectName, Source | None]:
 def with_fields(findings: Iterable[Finding], manifests: Manifests) -> Iterator[Finding]:
     """Yield each finding with `field` set to the manifest field that is at fault, or to None.
 
-    That is the first of the finding's candidate fields (`suspect_fields`) that the manifests contain.
-    A finding without such a field keeps the one that it has.
+    That is the first of the finding's candidate fields (`suspect_fields`) that the manifests
+    contain. A finding without such a field keeps the one that it has.
     """
     # This imports PyYAML, which JSON input does not otherwise need.
     from kschedx.input.files.field_positions import ManifestText
 
-    # With --stdin-filename, only `as_read` has the real line numbers.
+    # With --stdin-filename, only `with_real_positions` has the real line numbers.
     as_read = manifests.with_real_positions or manifests
     sources = places_of(as_read)
 

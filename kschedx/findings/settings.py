@@ -65,7 +65,8 @@ class CheckSettings(Record):
         for finding in findings:
             if finding.rule in self.disabled_rules:
                 continue
-            # `lowered_severity` is the lower severity of a mild case. The user's setting wins over it.
+            # `lowered_severity` is the lower severity of a mild case. The user's setting wins over
+            # it.
             default_severity = finding.lowered_severity or RULE_BY_CODE[finding.rule].severity
             severity = self.severities.get(finding.rule, default_severity)
             enabled.append(replace(finding, severity=severity))

@@ -5,8 +5,8 @@ that patch, the step loses its command, and an "In git" row says where to make t
 If an operator manages the pod, the step is redirected to the operator's custom resource.
 
 `direct_to_source` is the entry point. In all functions, `operated` names a custom resource, with
-what kschedx knows about its kind in `owner_kind`. `owner_kind.parts` is empty if a kind has only
-one set of pods.
+what kschedx knows about its kind in `owner_kind`. `owner_kind.part_paths` is empty if a kind has
+only one set of pods.
 """
 
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,9 @@ pool, the command resizes the pool, raises its autoscaler's limits, or creates a
 a labelled line of the answer.
 
 `growth` has a pool's present limits, `minimum` and `maximum`, and the value that a limit needs for
-the new nodes, `size_as_limit`. `pool.kind` has the cloud's command templates. Of those, `show_sizes_command` prints the
-present size. It is empty unless a pool's nodes may be in several groups, each with its own size.
+the new nodes, `size_as_limit`. `pool.kind` has the cloud's command templates. Of those,
+`show_sizes_command` prints the present size. It is empty unless a pool's nodes may be in several
+groups, each with its own size.
 """
 
 import math

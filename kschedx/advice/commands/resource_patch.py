@@ -4,9 +4,9 @@ If a fix lowers the cpu request of an Elasticsearch pod, the user has to edit th
 resource, because its operator would revert anything else. `ResourceFields` names the field to edit,
 and `resource_patch` builds the patch if that field is certain. A "setting" is a part of a pod spec,
 such as "resources" or "tolerations". A "set" (or "part") is a group of equal pods within one
-resource, such as a node set. Of an `owner_kind`, `parts` is empty if the kind has only one set, and
-`pod_spec_path` is the path of its embedded pod spec, or empty. A field is "stated" if the resource
-sets it.
+resource, such as a node set. Of an `owner_kind`, `part_paths` is empty if the kind has only one
+set, and `pod_spec_path` is the path of its embedded pod spec, or empty. A field is "stated" if the
+resource sets it.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 Each public function takes a `ManualStep`, which is a piece of advice that is not simulated, and
 returns it with a command such as `kubectl scale`. The step stays without a command if a controller
-or a deployment tool would undo it. A step's `until` says what must happen before the command is
-run, such as that the workload's owner agrees.
+or a deployment tool would undo it. A step's `until_clause` says what must happen before the command
+is run, such as that the workload's owner agrees.
 """
 
 from collections.abc import Sequence

@@ -14,6 +14,7 @@ from operator import itemgetter
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, FixScope
+from kschedx.advice.edits.new_node_pods import is_static, within_quotas
 from kschedx.advice.edits.node_words import (
     ROUND_AMOUNTS,
     describe_least_size,
@@ -30,9 +31,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact, show_amount
-from kschedx.model.cluster.admission.quotas import quota_refusals
 from kschedx.model.cluster.nodes.daemon_pods import initial_pods_of_node
 from kschedx.model.cluster.nodes.new_nodes import (
     clone_node,
@@ -52,9 +51,7 @@ from kschedx.model.cluster.storage.claims import (
 )
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
-from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.wording.names import topology_word
-from kschedx.model.cluster.workloads.ownership import pods_in_namespace
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.model.ecosystem.node_groups import GROUP_LABELS, KARPENTER, POOL_KEY
 from kschedx.model.ecosystem.node_kinds import (
@@ -346,7 +343,8 @@ class AddNode(Edit):
 
     def _describe_higher_limits(self, growth: PoolResize, pool: str, count: int) -> str:
         """Return the words for raising an autoscaled pool's limits, to get `count` more nodes."""
-        # `size_as_limit` is the value that the new nodes need; `minimum` and `maximum` are those of now.
+        # `size_as_limit` is the value that the new nodes need; `minimum` and `maximum` are those of
+        # now.
         per_zone = " per zone" if growth.zones > 1 and not growth.has_total_limits else ""
         to_limit = f"to {growth.size_as_limit}{per_zone}, for {format_count(count, 'more node')}"
         name = f"node group {growth.group}" if growth.is_one_of_several_groups else f"pool {pool}"
@@ -503,7 +501,7 @@ class AddNode(Edit):
 
     def add_named_nodes(self, names: Iterable[str], cluster: ClusterView) -> ClusterView:
         """Return the cluster with a new node for each name."""
-        return cluster.with_objects(_within_quotas(self.new_node_objects(names, cluster), cluster))
+        return cluster.with_objects(within_quotas(self.new_node_objects(names, cluster), cluster))
 
     def empty_node(self, cluster: ClusterView) -> NodeView:
         """Return a new node with only its DaemonSet and static pods. `cluster` is not changed."""
@@ -516,7 +514,7 @@ class AddNode(Edit):
         like = cluster.nodes[self.copied_node]
         per_node = per_node_labels(like.node, cluster.snapshot)
         if self.as_worker:  # it runs no copy of the control plane's static pods
-            other_pods = (view for view in like.pods if not _is_static(view.pod))
+            other_pods = (view for view in like.pods if not is_static(view.pod))
             like = NodeView(like.node, tuple(other_pods))
         zone_by_name = self._zone_by_name() if self.zone_counts else {}
         for name in names:
@@ -548,30 +546,6 @@ class AddNode(Edit):
                 labels |= dict.fromkeys(zone_keys, value)
             labels[key] = value
         return labels
-
-
-def _within_quotas(objects: Iterable[Object], cluster: ClusterView) -> Iterator[Object]:
-    """Yield the objects of new nodes, without the DaemonSet pods that a ResourceQuota refuses."""
-    quotas = cluster.snapshot.all(ResourceQuota).values()
-    counted_pods: dict[str, list[PodView]] = {}
-    for item in objects:
-        if isinstance(item, Pod) and any(quota.namespace == item.namespace for quota in quotas):
-            if item.namespace not in counted_pods:
-                pods = pods_in_namespace(cluster.snapshot, item.namespace)
-                counted_pods[item.namespace] = [cluster.view(p) for p in pods if not p.terminal]
-            counted = counted_pods[item.namespace]
-            view = cluster.view(item)
-            # The kubelet runs a static pod even if the API server refuses its mirror pod.
-            if not _is_static(item) and any(quota_refusals(view, quotas, counted)):
-                continue
-            counted.append(view)
-        yield item
-
-
-def _is_static(pod: Pod) -> bool:
-    """Return whether a pod is taken to be a static pod: it has no controller, or a Node."""
-    owner = pod.metadata.controller
-    return owner is None or owner.kind == Node.kind_name
 
 
 def _round_up(resource: str, amount: int) -> int:

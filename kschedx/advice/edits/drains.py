@@ -123,7 +123,8 @@ class RestartElsewhere(BeforeDrain):
     @property
     def message(self) -> str:
         are = inflect(len(self.nodes_to_cordon), "is", "are")
-        return f"restart Deployment {self.workload} while {join_names(self.nodes_to_cordon)} {are} cordoned"
+        nodes = join_names(self.nodes_to_cordon)
+        return f"restart Deployment {self.workload} while {nodes} {are} cordoned"
 
     def describe_together(self, others: Sequence[Self], scope: FixScope) -> str:
         names = [scope.short_name(edit.workload) for edit in (self, *others)]
@@ -158,8 +159,8 @@ class AddReplicaForDrain(BeforeDrain):
     @property
     def message(self) -> str:
         return (
-            f"scale {self.kind} {self.workload} from {self.replicas_before} to {self.replicas} replicas "
-            "until it is over"
+            f"scale {self.kind} {self.workload} from {self.replicas_before} to {self.replicas} "
+            "replicas until it is over"
         )
 
     def describe(self, scope: FixScope) -> str:

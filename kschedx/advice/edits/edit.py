@@ -133,7 +133,10 @@ class Step(Record):
     look_for: str = ""
     """What to look for in the output of `confirm_command`."""
     looked_up_placeholder: str = ""
-    """The placeholder in `command` whose value `confirm_command` shows, such as "NEW_SIZE"; often empty."""
+    """The placeholder in `command` whose value `confirm_command` shows, such as "NEW_SIZE".
+
+    It is often empty.
+    """
     is_check_first: bool = False
     """Whether `confirm_command` helps to decide if the commands should be run at all."""
     hints: tuple[Row, ...] = ()
@@ -168,7 +171,7 @@ class Step(Record):
 
     @property
     def confirms_first(self) -> bool:
-        """Whether `confirm_command` is run before `command`, as when it shows a placeholder's value."""
+        """Whether `confirm_command` runs before `command`, as when it shows a placeholder value."""
         return self.is_check_first or (
             bool(self.looked_up_placeholder)
             and self.looked_up_placeholder in self.command.placeholders

@@ -40,9 +40,12 @@ class ManualStep(Edit):
     confirm_command: CommandLine = NO_COMMAND
     """A read-only command with which the user can confirm the cause."""
     look_for: str = ""
-    """What to look for in the output of `confirm_command`, such as "a status other than Running"."""
+    """What to look for in `confirm_command`'s output, such as "a status other than Running"."""
     looked_up_placeholder: str = ""
-    """The placeholder in `command` whose value `confirm_command` shows, such as "NEW_SIZE"; often empty."""
+    """The placeholder in `command` whose value `confirm_command` shows, such as "NEW_SIZE".
+
+    It is often empty.
+    """
     diff: Diff | None = None
     """The exact change of a manifest, if no edit makes it."""
     expected_result: str = ""
@@ -110,7 +113,7 @@ class ManualStep(Edit):
 
     @property
     def tested_rows(self) -> tuple[Row, ...]:
-        """The rows of the step if a simulation of the user's change with it has shown `expected_result`."""
+        """The step's rows if simulating the user's change with it has shown `expected_result`."""
         return *self.notes, result_row(self.expected_result)
 
     @property
@@ -132,7 +135,7 @@ class ManualStep(Edit):
 
     @property
     def all_instructions(self) -> tuple[Step, ...]:
-        """`instructions`, preceded by a step that waits if the command has a condition `until`."""
+        """`instructions`, preceded by a step that waits if the command has an `until_clause`."""
         if not (self.until_clause and self.command):
             return (self.instructions,)
         wait = waiting_step(f"wait {self.until_clause}", self.until_clause)
@@ -145,7 +148,8 @@ class ManualStep(Edit):
     def instructions(self) -> Step:
         """The `Step` with the commands. Unlike that of other edits, it depends on no pod."""
         if not (self.makes_change or self.confirm_command):
-            # `Step.command` is only for changes, so a command that only reads becomes `confirm_command`.
+            # `Step.command` is only for changes, so a command that only reads becomes
+            # `confirm_command`.
             return Step(
                 self.code, self.message, confirm_command=self.command, look_for=self.look_for
             )

@@ -24,8 +24,8 @@ from kschedx.model.ecosystem.clouds import GOOGLE
 def with_whole_resizes(edits: Edits, cluster: ClusterView, pod: Pod | None = None) -> Edits:
     """Return the edits with those that grow a GKE pool merged into one, which grows all its zones.
 
-    `pod` is the pod that the nodes are for. It may be None if `is_zone_required` is set wherever the zone
-    matters. Other edits stay as they are.
+    `pod` is the pod that the nodes are for. It may be None if `is_zone_required` is set wherever
+    the zone matters. Other edits stay as they are.
     """
     by_pool: dict[str, list[AddNode]] = {}
     for edit in edits:

@@ -243,7 +243,7 @@ class RaiseQuota(KeyedEdit):
     limit_for_next_rollout: int = 0
     """The limit below which the workload's next rollout gets stuck; 0 if it needs no more."""
     rollout_of: str = ""
-    """The Deployment whose rollout needs `limit_for_next_rollout`, if the workload's own needs no room."""
+    """The Deployment that needs `limit_for_next_rollout`, if the workload's rollout does not."""
 
     def with_room_for_rollout(self) -> Self:
         """Return the edit with a limit that is also enough for the workload's next rollout."""

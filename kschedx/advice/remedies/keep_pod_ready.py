@@ -111,7 +111,8 @@ class AddReplica(AddReplicaForDrain):
 
     @property
     def message(self) -> str:
-        return f"scale {self.kind} {self.workload} from {self.replicas_before} to {self.replicas} replicas"
+        from_to = f"from {self.replicas_before} to {self.replicas}"
+        return f"scale {self.kind} {self.workload} {from_to} replicas"
 
     def describe(self, scope: FixScope) -> str:
         return self.message

@@ -9,17 +9,17 @@ keep what the workload ran with.
 `put_back.py` proposes the request from before a change, `smaller_increase.py` a part of that
 change, and `lower_idle_request` a cut that the measured use justifies.
 
-A quota's refusal has a `requested_amount`, the amount that one pod takes, only if the quota is full. Otherwise
-the pod lacks a required field.
+A quota's refusal has a `requested_amount`, the amount that one pod takes, only if the quota is
+full. Otherwise the pod lacks a required field.
 """
 
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from kschedx.advice.edits.cap_request import CapRequest
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.other_request import LowerOtherRequest
 from kschedx.advice.edits.resources import (
-    CapRequest,
     InitStepsFirst,
     LowerAmount,
     LowerOverhead,

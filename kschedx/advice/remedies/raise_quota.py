@@ -38,7 +38,8 @@ from kschedx.model.snapshot.snapshot import key_of
 def _edits_for_refusal(
     refusal: CreationRefusal, workload: Workload, admission: Admission
 ) -> Iterator[Edit]:
-    # A `requested_amount` of 0 means that the pod omits a request or limit, which no higher quota mends.
+    # A `requested_amount` of 0 means that the pod omits a request or limit, which no higher quota
+    # mends.
     if isinstance(refusal, QuotaRefusal) and refusal.requested_amount:
         yield raise_quota(refusal, workload, admission)
 

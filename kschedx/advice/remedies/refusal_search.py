@@ -5,7 +5,8 @@ that they may fit no node. So the search applies an edit, replays admission, and
 each further refusal. Once the pods are accepted, it simulates the workload. If a pod then gets no
 node, the edits for that are added as a "second step", so that one fix solves the whole problem.
 
-A quota's refusal has a `requested_amount` only if it is full. `_outcome(())` is the result without any edit.
+A quota's refusal has a `requested_amount` only if it is full. `_outcome(())` is the result without
+any edit.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -49,13 +50,12 @@ from kschedx.advice.remedies.waiting_for_quota import (
     full_quota_refusals,
     workloads_waiting_for_quotas,
 )
-from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.amounts import fit_amounts, minimize_amounts
-from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
-from kschedx.advice.trials.in_cluster import InCluster
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.trials.outcomes import with_node_join_times
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
+from kschedx.advice.trials.simulated_edits import SimulatedEdits
 from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
@@ -66,12 +66,9 @@ from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.diagnosis.evidence import Subject, workload_evidence
 from kschedx.diagnosis.investigation import Investigation, investigate
-from kschedx.model.api.core import Namespace, ServiceAccount
-from kschedx.model.api.policy import LimitRange, ResourceQuota
-from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.admission.named_objects import KINDS_BY_REFUSAL_CODE, NO_SERVICE_ACCOUNT
+from kschedx.model.cluster.admission.named_objects import NO_SERVICE_ACCOUNT
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.quotas import (
     QuotaRefusal,
@@ -582,35 +579,3 @@ class RefusalSolver(Solver[_RefusalEdits]):
 
 def _quota_resource(refusal: CreationRefusal) -> str:
     return refusal.resource.removeprefix("requests.") if isinstance(refusal, QuotaRefusal) else ""
-
-
-def fixes_for_refused_pods(goal: GoalSearch, owner: Owner, review: Review) -> Iterator[Fix]:
-    """Yield the fixes for the workload `owner`, whose pods are refused after the user's change."""
-    workload = goal.rollout.worst_run.item if goal.rollout else goal.workload_after(owner)
-    if workload is None:
-        return
-    # Admission sees the limits and classes as the change leaves them.
-    before = goal.cluster.snapshot
-    after = goal.run.world.snapshot
-    kinds = LimitRange, Namespace, PriorityClass, ResourceQuota, ServiceAccount
-    snapshot = replace(
-        before, objects={**before.objects, **{kind: after.all(kind) for kind in kinds}}
-    )
-    solver = RefusalSolver(workload, snapshot, goal.run.scenario.control_plane, goal)
-    # It is no fix to recreate a class or a ServiceAccount that the change deletes.
-    deletes_named_object = any(
-        before.all(kind).keys() - after.all(kind).keys() for kind in KINDS_BY_REFUSAL_CODE.values()
-    )
-    for fix in solver.solve(review):
-        if fix.reason_to_avoid or (
-            deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING
-        ):
-            continue
-        if not fix.is_simulated:
-            yield InCluster(
-                scope_for(goal.typical_pod(owner), goal.cluster, is_new_pod=True)
-            ).price_fix(fix)
-        elif (
-            fix.solves_problem or not goal.simulate(ProposedEdits(fix.edits, owner=owner)).refusals
-        ):
-            yield fix

@@ -28,7 +28,8 @@ def _edits_for_refusal(
     if isinstance(refusal, ResourceRefusal):
         yield from _set_accepted_amounts(refusal, next_pod_of(workload, admission))
     elif isinstance(refusal, QuotaRefusal) and not refusal.requested_amount:
-        # A `requested_amount` of 0 means that the pod omits a request or limit which the quota counts.
+        # A `requested_amount` of 0 means that the pod omits a request or limit which the quota
+        # counts.
         edit = set_required_amounts_edit(refusal, workload, admission)
         if edit:
             yield edit

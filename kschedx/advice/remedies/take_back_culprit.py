@@ -5,8 +5,8 @@ back. A `Suspect` is one recent change, with the objects as they were before it.
 set of suspects that are to blame. A change that cannot be undone is limited instead: a new Job is
 suspended, and a new workload is scaled down.
 
-A suspect `is_own_workload` if it changed the waiting pod's own workload. It has the earlier `earlier_revision` if a
-pod template changed, and the earlier number of `replicas` if a workload grew.
+A suspect `is_own_workload` if it changed the waiting pod's own workload. It has an
+`earlier_revision` if a pod template changed, and `earlier_replicas` if a workload grew.
 """
 
 from bisect import bisect_left

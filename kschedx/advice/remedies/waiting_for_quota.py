@@ -26,7 +26,8 @@ def full_quota_refusals(
     if not snapshot.in_namespace(ResourceQuota, workload.namespace):
         return []
     refusals = workload_state(snapshot, workload, plane.server).not_created
-    # A `requested_amount` of 0 means that the pod omits a request or limit, and not that the quota is full.
+    # A `requested_amount` of 0 means that the pod omits a request or limit, and not that the quota
+    # is full.
     return [
         refusal
         for refusal in refusals

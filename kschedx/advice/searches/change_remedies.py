@@ -5,8 +5,9 @@ request or more nodes. Each proposal becomes a `ProposedEdits`: the user's whole
 again with those edits. Those that work give a `Fix`. Start reading at `solve_goal`.
 
 `goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck.
-`worst_run` is the run with the worst order of events. The `target_workloads` of a simulated world are the
-workloads that the user's change writes. A remedy `revise`s the fixes once all have been proposed.
+`worst_run` is the run with the worst order of events. The `target_workloads` of a simulated world
+are the workloads that the user's change writes. A remedy `revise`s the fixes once all have been
+proposed.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -29,7 +30,7 @@ from kschedx.advice.order import sort_key
 from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.avoid_preemption import propose_against_preemption, propose_more_room
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
-from kschedx.advice.remedies.refusal_search import fixes_for_refused_pods
+from kschedx.advice.remedies.refused_after_change import fixes_for_refused_pods
 from kschedx.advice.remedies.remedy import RISKS_OF_MISSING_PODS
 from kschedx.advice.remedies.repair_failed_nodes import (
     has_volume_in_lost_zone,

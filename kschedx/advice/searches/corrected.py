@@ -39,8 +39,8 @@ class SearchWithCorrections(WrappedSearch):
             yield replace(candidate, keeps_change_intent=provides_keys and corrected.may_be_meant)
             has_whole_fix |= _is_whole_fix(candidate, review)
 
-        # `test_leaving_out` tries the change without the blamed parts. That simulates it all again, so it
-        # is done only if no fix above is enough, or if those parts get another command stuck.
+        # `test_leaving_out` tries the change without the blamed parts. That simulates it all again,
+        # so it is done only if no fix above is enough, or if those parts get another command stuck.
         needs_last_resort = not corrected.mistake_fixes and (
             corrected.blocks_other_command or not has_whole_fix
         )

@@ -87,7 +87,8 @@ def _search_for_harm(facts: HarmByApply, _: OriginCache) -> FixSearch | None:
 def _search_for_pending_pods(facts: PodsWithoutNode, cache: OriginCache) -> FixSearch:
     """Return the search for new pods that get no node."""
     target = facts.pending.target
-    # `uncreated_pod_count` counts the workload's pods that do not exist yet, and will need a node too.
+    # `uncreated_pod_count` counts the workload's pods that do not exist yet, and will need a node
+    # too.
     if facts.uncreated_pod_count > MAX_PODS_IN_CLUSTER:  # no number of nodes would help
         step = ManualStep(
             "Ask for fewer pods",

@@ -6,8 +6,9 @@ risk: it simulates the change again with proposed edits. `advise` (`advice/pipel
 methods of `ChangeSearch`, beginning with `propose`.
 
 `goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck. A
-risk's `origin` is the written object that causes it, if any. The `subjects` of a simulated world
-are the workloads that the change writes, and `thieves` are other pods that take a rollout's room.
+risk's `origin` is the written object that causes it, if any. The `target_workloads` of a simulated
+world are the workloads that the change writes, and `thieves` are other pods that take a rollout's
+room.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -296,7 +297,8 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[GoalSearch]:
         has_owner = risk.workload is not None or risk.code is RiskCode.OUTAGE
         # Other risks with an origin get their fixes from the origin's problem instead.
         is_simulated = risk.origin is None or risk.origin.about == NEXT_ROLLOUT
-        # A risk with a `change_part` comes from the analysis of a drain or rollout, as handled above.
+        # A risk with a `change_part` comes from the analysis of a drain or rollout, as handled
+        # above.
         if has_owner and is_simulated and has_remedies(risk.code) and not risk.change_part:
             run = result.worst_run_for(risk)
             has_restarts = risk.code is RiskCode.NO_RESTART and run is result.worst_run

@@ -149,7 +149,7 @@ def _workarounds(run: SimulatedScript) -> Iterator[Fix]:
 
     The command's objects are treated as manifests, so that the search of `check` can be used.
     """
-    # `run.ends` has the result of each command.
+    # `run.command_ends` has the result of each command.
     end = next((end for end in run.command_ends if end.request.refused_writes), None)
     if end is None:
         return

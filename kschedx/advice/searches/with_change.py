@@ -6,8 +6,8 @@ the user's steps, the costs and the text. Much depends on where an edit can be m
 before the change, after the change, or only in the manifest that the user is about to apply.
 
 `goal.rollout` is set only for a stuck rollout, and `goal.drain` and `goal.blockers` only for a
-stuck drain. `world.subjects` are the workloads that the user's change writes. A fix has parts if
-other workloads with the same cause get the same edits.
+stuck drain. `world.target_workloads` are the workloads that the user's change writes. A fix has
+parts if other workloads with the same cause get the same edits.
 """
 
 from __future__ import annotations
@@ -47,9 +47,10 @@ from kschedx.advice.searches.trial_rows import (
 )
 from kschedx.advice.trial import Proof
 from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
-from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
+from kschedx.advice.trials.simulated_edits import SimulatedEdits
 from kschedx.advice.wording.fixes import describe_fix, scope_for
 from kschedx.advice.wording.joint_fixes import with_steps_of_parts
 from kschedx.base.record import cached_property, replace

@@ -5,8 +5,8 @@ to 20 replicas". The rules and the order of fixes ask here whether a candidate t
 back, and whether it only moves the shortage to another workload. For example, scaling `batch` back
 to 2 does not count as harm to `batch`.
 
-A suspect `is_own_workload` if it has changed the waiting pod's own workload. Its `pods` are the pods that
-the change has added or altered.
+A suspect `is_own_workload` if it has changed the waiting pod's own workload. Its `changed_pods` are
+the pods that the change has added or altered.
 """
 
 from collections.abc import Iterable, Sequence

@@ -3,7 +3,7 @@
 The change is a rollout, a drain, a failure of nodes or a script, and the risk is, for example,
 "the rollout of web gets stuck". Code that proposes a fix looks up here what it has to edit: the
 workload before and after the change, and one of its pods. In a simulation, `world` is the cluster
-at the end, and `world.subjects` are the workloads that the change writes.
+at the end, and `world.target_workloads` are the workloads that the change writes.
 """
 
 from __future__ import annotations

@@ -39,7 +39,8 @@ def with_words_of_parts(fix: Fix, parts: Sequence[Fix]) -> Fix:
 
 def _merge_equal_statements(rows: Sequence[Row]) -> list[Row]:
     """Return the rows, with those merged that say the same about different workloads."""
-    # `workload_and_plural_text` splits a row into a workload's name, and words that can follow several names.
+    # `workload_and_plural_text` splits a row into a workload's name, and words that can follow
+    # several names.
     names_by_statement: dict[str, list[str]] = {}
     for row in rows:
         if row.workload_and_plural_text and not row.is_detail:

@@ -1,9 +1,9 @@
 """Writes the Result, Harm and Unsure rows that tell the user what a simulated fix achieves.
 
 An example is "Result: the rollout completes, with all 3 pods scheduled". The `Outcome` is the
-result of the simulation, in the worst order of events, and `outcome.best` is that in the best
-order. `scope.baseline` is the outcome without the fix, so that harm which happens anyway is not
-blamed on the fix.
+result of the simulation, in the worst order of events, and `outcome.best_case` is that in the best
+order. `scope.outcome_without_fix` is the outcome without the fix, so that harm which happens anyway
+is not blamed on the fix.
 
 `outcome.stop` is what keeps the workload from getting further, or None. `outcome.not_checked` says
 why the result is unknown, and is empty if it is known. `outcome.harm.most` is the highest number of

@@ -196,8 +196,8 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
         return f"the pods of {join_few_names(list(map(str, run.deferred_writes)))} would run"
     if any(end.has_changed_cluster for end in run.command_ends):
         return "no pod stops or starts, and the running pods could be replaced as before"
-    # `no_effect_reason` says why a command changes nothing, and is empty for most commands. A reason
-    # is given only if it is the same for all commands.
+    # `no_effect_reason` says why a command changes nothing, and is empty for most commands. A
+    # reason is given only if it is the same for all commands.
     reason, *other_reasons = {end.command.no_effect_reason for end in run.command_ends}
     if not reason and all(end.request.writes for end in run.command_ends):
         reason = "it changes no field that scheduling reads"

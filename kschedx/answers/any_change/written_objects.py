@@ -98,7 +98,7 @@ def _gets_more_pods(write: Write) -> bool:
     new = write.after.typed_object
     if not (isinstance(old, Workload) and isinstance(new, Workload)):
         return False
-    # The empty writes from `writes_of_script` stand for new pods. They have no `requested_object` object.
+    # The empty writes from `writes_of_script` stand for new pods. They have no `requested_object`.
     return write.requested_object is None or new.replicas > old.replicas
 
 

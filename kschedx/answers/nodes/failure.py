@@ -141,7 +141,9 @@ def _describe_loss(snapshot: Snapshot, action: FailNodes) -> str:
     nodes = snapshot.all(Node)
     if all(nodes[name].labels.get(ZONE) in action.zones for name in action.node_names):
         return f"the loss of {noun_and_names('zone', sorted(action.zones))}"
-    return f"the loss of {inflect(len(action.node_names), action.node_names[0], f'{len(action.node_names)} nodes')}"
+    node_count = len(action.node_names)
+    lost_nodes = inflect(node_count, action.node_names[0], f"{node_count} nodes")
+    return f"the loss of {lost_nodes}"
 
 
 def _note_rows(run: SimulatedFailure, *, has_order_warning: bool) -> Iterator[Row]:

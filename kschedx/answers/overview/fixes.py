@@ -5,7 +5,8 @@ full answer of `why` for one of its pods or workloads, which is costly. So only 
 get a fix, and only the best one. If there is just one cause, the full answer is shown.
 
 A row's `owners` are its workloads, and its `explanations` are about their Pending pods.
-`first_faulty_workload` is set if the row is about a workload itself, such as one whose pods are refused.
+`first_faulty_workload` is set if the row is about a workload itself, such as one whose pods are
+refused.
 """
 
 from collections.abc import Callable, Sequence

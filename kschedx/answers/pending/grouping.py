@@ -85,14 +85,13 @@ def _sampling_notes(outlines: Iterable[Outline]) -> Iterator[Row]:
     The scheduler stops searching once it has found enough nodes to score.
     """
     for outline in outlines:
-        if (
-            outline.feasible_node_limit is not None
-        ):  # the number of fitting nodes at which the search stops
+        # The limit is the number of fitting nodes at which the search stops.
+        if outline.feasible_node_limit is not None:
             yield Row(
                 Label.UNSURE,
                 f"the scheduler scores only the first {outline.feasible_node_limit} of the "
-                f"{len(outline.feasible_nodes)} nodes that fit ({outline.node_limit_setting}), so another "
-                "node may win",
+                f"{len(outline.feasible_nodes)} nodes that fit ({outline.node_limit_setting}), "
+                "so another node may win",
                 is_detail=True,
             )
 

@@ -229,7 +229,8 @@ def batch_notes(batch: Batch) -> Iterator[str]:
     if batch.not_modelled:
         yield f"not replayed: {', '.join(batch.not_modelled)}"
     if batch.unmodelled_evicting_features:
-        yield f"{join_names(batch.unmodelled_evicting_features)} may evict pods, so a group that waits here may start"
+        features = join_names(batch.unmodelled_evicting_features)
+        yield f"{features} may evict pods, so a group that waits here may start"
     if batch.depends_on_chance:
         yield (
             "Volcano chooses at random among equal nodes and pods: "

@@ -72,15 +72,16 @@ nodes that an unknown affinity excludes anyway.
 def drop_unproven_results(evidence: Evidence) -> Evidence:
     """Return the evidence about a pod, without the results that depend on unknown fields.
 
-    If the diagnosis itself depends on such a field, the result has only a `gap`, and no replay.
+    If the diagnosis itself depends on such a field, the result has only an `input_gap`, and no
+    replay.
     """
     gap = _find_gap(evidence)
     if gap is not None:
         empty_attempt = Attempt(evidence.attempt.pod, evidence.attempt.scheduler)
         return Evidence(empty_attempt, evidence.cluster, was_replayed=False, input_gap=gap)
     if evidence.evidence_if_tried:
-        # `evidence_if_tried` predicts what would happen to a pod that the scheduler skips, such as a gated
-        # pod. No recorded message can confirm that prediction.
+        # `evidence_if_tried` predicts what would happen to a pod that the scheduler skips, such as
+        # a gated pod. No recorded message can confirm that prediction.
         return replace(evidence, evidence_if_tried=None, reason_if_tried="")
     return evidence
 

@@ -107,8 +107,9 @@ class _Verifier:
                 attempt, has_what_if_changes=self.cluster.snapshot.has_what_if_changes
             ),
         )
-        # `has_same_reasons` means that the messages differ, but not in substance. That is expected with
-        # an `unsupported_version`: a cluster version in whose place kschedx replays another one.
+        # `has_same_reasons` means that the messages differ, but not in substance. That is expected
+        # with an `unsupported_version`: a cluster version in whose place kschedx replays another
+        # one.
         if agreement.has_same_reasons and (
             version := self._setup.server_release.unsupported_version
         ):

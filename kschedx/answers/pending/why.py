@@ -153,7 +153,7 @@ def why(
     parts = _explain_question(question, replays)
     overview = _overview_of(parts, replays)
     is_overview = overview and isinstance(parts.target, AllPods)
-    # `snapshot.unknown` has the fields that the input lacks, as in pasted `kubectl describe` text.
+    # `unknown_fields` has the fields that the input lacks, as in pasted `kubectl describe` text.
     if not (question.with_fixes and is_overview) or snapshot.unknown_fields:
         parts = _with_fix_for_remaining_pods(parts, overview, question, replays)
         return why_report(parts, overview, all_notes(parts, replays), setup.what_if_effects)

@@ -378,7 +378,8 @@ def describe_timing(timing: Timing) -> str:
     stop = "their grace period"
     if timing.stop_seconds is not None:
         stop = f"{float(timing.stop_seconds):.12g}s"
+    removal_delay = f"{float(timing.removal_seconds):.12g}s"
     return (
-        f"deleted pods stop after {stop} and are removed {float(timing.removal_seconds):.12g}s later; "
+        f"deleted pods stop after {stop} and are removed {removal_delay} later; "
         f"new pods are Ready {float(timing.start_seconds):.12g}s after they get a node"
     )

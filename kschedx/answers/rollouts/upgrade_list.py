@@ -2,8 +2,8 @@
 
 `simulate_all` answers "which workloads would get stuck if they were restarted?", and tests each
 workload separately. `simulate_together` is for workloads that one set of manifests changes at the
-same time. `outcome.finding` is true for a rollout that gets stuck or may get stuck. A `Row` is one
-labelled line of the answer.
+same time. `outcome.is_problem` is true for a rollout that gets stuck or may get stuck. A `Row` is
+one labelled line of the answer.
 """
 
 from __future__ import annotations
@@ -315,7 +315,7 @@ def _describe_health_assumptions(
     """Yield what the simulations assume about the pods' readiness and about operators."""
     if options.never_ready:
         yield NEVER_READY
-    # A workload has `members` if it is an operator's custom resource.
+    # A workload has `direct_pod_owners` if it is an operator's custom resource.
     operated = [workload for workload in workloads if workload.direct_pod_owners]
     unhealthy = {ObjectName.of(item) for item in operated if has_bad_health(item, snapshot)}
     held = {rollout.workload for rollout in rollouts if rollout.outcome is RolloutOutcome.HELD}

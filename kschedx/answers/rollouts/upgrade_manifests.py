@@ -3,9 +3,9 @@
 An `ApplyPlan` lists the writes and deletions with which a tool would apply the manifests, and has a
 `Target` for each of their workloads. Often the input does not show whether the apply removes a
 field or an object that the manifests leave out. Both possibilities are then simulated, and a
-rollout that gets stuck in only one of them is reported as "not checked". `shown_name` is the name by
-which the answer calls an object. A target's `before` is the workload in the cluster, or None if it
-is new, and its `rollable` is None for a kind without rollouts.
+rollout that gets stuck in only one of them is reported as "not checked". `shown_name` is the name
+by which the answer calls an object. A target's `before` is the workload in the cluster, or None if
+it is new, and its `rollable` is None for a kind without rollouts.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -151,7 +151,8 @@ def _find_doubts_about_completion(plan: ApplyPlan, outcomes: Outcomes) -> dict[O
     doubts: dict[ObjectName, Summary] = {}
     for target in plan.targets:
         if target.conflicting_command and target.shown_name in succeeding:
-            why = f"{target.conflicting_command} needs --force-conflicts: {apply_conflict_origin(target).label}"
+            conflict = apply_conflict_origin(target).label
+            why = f"{target.conflicting_command} needs --force-conflicts: {conflict}"
             doubts[target.shown_name] = Summary(
                 "the upgrade may fail with a conflict",
                 (Row(Label.WHY, why),),

@@ -225,7 +225,8 @@ class CheckRun(Record, dict=True):
             return False
         for file in files:
             # A pre-commit hook names single files, and skips those that are not plain manifests.
-            # A file is `is_from_folder_or_archive` if it was found in a folder, and not named by the user.
+            # A file is `is_from_folder_or_archive` if it was found in a folder, and not named by
+            # the user.
             may_be_skipped = self.skips_others and not file.is_from_folder_or_archive
             if file.name != STDIN_NAME and not may_be_skipped and needs_rendering(file):
                 return True

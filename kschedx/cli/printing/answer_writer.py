@@ -70,8 +70,8 @@ class AnswerWriter:
     ) -> OnSettled[Report]:
         """Return the callback that prints the settled part of an unfinished report.
 
-        Use it only within `show_progress`. `fix` is the value of --fix. The callback does nothing with
-        that option, for other formats than text, or if stdout is not a terminal.
+        Use it only within `show_progress`. `fix` is the value of --fix. The callback does nothing
+        with that option, for other formats than text, or if stdout is not a terminal.
         """
         from kschedx.output.render.text.card import render_beginning
         from kschedx.output.reports.printable import printable_report

@@ -124,7 +124,8 @@ class LiveCluster:
         Return None unless `snapshot` came from the live cluster, and that cluster has a metrics
         API.
         """
-        # `is_from_api_server` marks a live cluster, and `unrequested_kinds` has the kinds that were not read so far.
+        # `is_from_api_server` marks a live cluster, and `unrequested_kinds` has the kinds that were
+        # not read so far.
         if not (snapshot.is_from_api_server and "PodMetrics" in snapshot.unrequested_kinds):
             return None
         from kschedx.input.live.metrics import read_metrics

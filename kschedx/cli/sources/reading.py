@@ -544,9 +544,8 @@ def _print_details(snapshot: "Snapshot", setup: "Setup") -> None:
     version = snapshot.version or "unknown"
     print(f"read: {objects}; Kubernetes version {printable(version)}", file=sys.stderr)  # noqa: T201
     if snapshot.unreadable_kinds:
-        print(
-            f"not read: {printable(', '.join(sorted(snapshot.unreadable_kinds)))}", file=sys.stderr
-        )
+        unreadable_kinds = ", ".join(sorted(snapshot.unreadable_kinds))
+        print(f"not read: {printable(unreadable_kinds)}", file=sys.stderr)  # noqa: T201
     print(f"replayed: {setup.scheduler.name}", file=sys.stderr)  # noqa: T201
 
 

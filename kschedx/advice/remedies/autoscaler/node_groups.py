@@ -90,7 +90,7 @@ class NodeGroupSearch(Record):
 
     pod: Pod
     outcomes: OutcomeSimulator
-    """Simulates edits: `outcome_of` in full, and `quick_outcome` quickly, in only one order of events."""
+    """Simulates edits: `outcome_of` in full, and `quick_outcome` in only one order of events."""
 
     def run(self, suitable: Sequence[NodeGroupStatus]) -> GroupEdits:
         """Return the smallest edits that get the workload furthest; none if waiting does as well.

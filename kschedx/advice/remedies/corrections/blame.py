@@ -68,7 +68,7 @@ class CorrectableChange(Record, dict=True):
     reassess_in: Callable[[Snapshot], ChangeResult]
     """The function that assesses the change as it is, in a cluster that a fix has prepared."""
     trials: dict[str, ChangeResult] = field(default_factory=dict)
-    """The cache of `trial`."""
+    """The cache of `assess_with`."""
     names_by_part: dict[object, list[NamingField]] = field(default_factory=dict)
     """The cache of `wrong_names`, which is called for every part once for each issue."""
 

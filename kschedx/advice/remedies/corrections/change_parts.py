@@ -5,8 +5,9 @@ Deployment's image and its nodeSelector has two parts. The search for what cause
 the change again without some of its parts. A `Write` is one request to the API server, with the
 object before and after it.
 
-A write's `mistakes` are its fields that the API server refuses or drops. Such a field has `meant`
-if it is known where it belongs. `write.named.manifest` is the user's manifest, if there is one.
+A write's `fields_to_correct` are its fields that the API server refuses or drops. Such a field has
+`meant` if it is known where it belongs. `write.requested_object.manifest` is the user's manifest,
+if there is one.
 """
 
 import json

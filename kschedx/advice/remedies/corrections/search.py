@@ -6,9 +6,9 @@ values. A part is a changed field, or a whole write or deletion. It is a "mistak
 want it as it is, for example because it names nothing. Each fix is tested by assessing the whole
 change again.
 
-A part without a `path` is a whole write or deletion. `validation.mistakes` is something else than
-a mistake in the above sense: the fields that the API server refuses or drops. A part's `treatment`
-is SIMULATED if the assessment simulates its effect.
+A part without a `path` is a whole write or deletion. `validation.fields_to_correct` is something
+else than a mistake in the above sense: the fields that the API server refuses or drops. A part's
+`treatment` is SIMULATED if the assessment simulates its effect.
 """
 
 from collections.abc import Iterator, Sequence

@@ -424,11 +424,12 @@ def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iter
         if remaining is None or remaining.spec.persistent_volume_reclaim_policy != "Retain":
             return
     patch = compact_json({"spec": {"persistentVolumeReclaimPolicy": "Retain"}})
+    released_volumes = inflect(len(names), "a released volume", "released volumes")
     step = ManualStep(
         f"First set the reclaim policy of {noun_and_names('volume', names)} to Retain",
         (Row(Label.HARM, _RETAINED_VOLUME_HARM),),
         command=join_commands(kubectl("patch", "pv", name, "-p", patch) for name in names),
-        expected_result=f"the data stays in {inflect(len(names), 'a released volume', 'released volumes')}",
+        expected_result=f"the data stays in {released_volumes}",
         remedy=RemedyKind.CORRECT_VALUE,
     )
     fix = replace(Fix.of_manual_step(step), keeps_change_intent=True).with_trial(proof=Proof.SOLVES)

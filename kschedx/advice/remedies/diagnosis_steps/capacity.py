@@ -84,10 +84,11 @@ def resource_used_up_steps(diagnosis: ResourceUsedUp, evidence: Evidence) -> Ite
     holding_pods = _holding_pods(shortage, evidence)
     if not other_workloads or is_worth_waiting(evidence):
         return
+    resource_noun = evidence.display_unit(diagnosis.resource).noun
     step = ManualStep(
         f"Stop {join_few_names(other_workloads, 'or')}, if its owner can do without it",
         (Row(Label.HARM, "a stopped workload is down, and loses its unfinished work"),),
-        expected_result=f"the {evidence.display_unit(diagnosis.resource).noun} that it holds can go to the pod",
+        expected_result=f"the {resource_noun} that it holds can go to the pod",
         remedy=RemedyKind.STOP_OTHER,
     ).with_check(checks.node_state(shortage.closest_node, "the age of the pods that hold it"))
     # The command is for the first of these workloads.

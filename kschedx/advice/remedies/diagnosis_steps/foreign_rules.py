@@ -60,8 +60,9 @@ def foreign_rule_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep | 
         note = f"if the new pod differs from the template too, {source}"
         return recreate_step(evidence, Row(Label.NOTE, note))
     verb = "adds" if foreign.added else "removes"
+    rule_text = foreign.rule.description
     return change_webhook_step(
-        f"Change any webhook or policy that {verb} the {foreign.rule.description}, and recreate the pod"
+        f"Change any webhook or policy that {verb} the {rule_text}, and recreate the pod"
     )
 
 

@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
+from kschedx.advice.edits.cap_request import CapRequest
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.resources import (
-    CapRequest,
     InitStepsFirst,
     LowerPodRequest,
     LowerRequest,

@@ -398,7 +398,9 @@ def _disable_service_lb_step(balancer: str) -> ManualStep:
     step = ManualStep(
         f"Start every k3s server with --disable=servicelb, if {balancer} serves your Services",
         (Row(Label.HARM, "clients can no longer reach these ports at the addresses of the nodes"),),
-        expected_result="k3s removes the pods of its own load balancer, and their host ports are free",
+        expected_result=(
+            "k3s removes the pods of its own load balancer, and their host ports are free"
+        ),
         diff=field_diff(K3S_SETTINGS, "disable", None, ["servicelb"]),
         remedy=RemedyKind.REPAIR_COMPONENT,
     )

@@ -63,12 +63,13 @@ class DrainHeldUpProposer(Proposer):
         diagnosis = self.diagnosis
         node_name = diagnosis.nodes[0]
         harm = f"evicts {name_pods(diagnosis.pods, evidence)}, which may cause downtime"
+        nodes_text = diagnosis.node_names_text
         # The objects do not show whether anybody has started a drain, hence the "If".
         step = ManualStep(
-            f"If {diagnosis.node_names_text} is being drained, loosen PodDisruptionBudget "
+            f"If {nodes_text} is being drained, loosen PodDisruptionBudget "
             f"{evidence.relative_name(diagnosis.budget)}",
             (Row(Label.HARM, harm),),
-            expected_result=f"the drain ends, so that {diagnosis.node_names_text} can be uncordoned or replaced",
+            expected_result=f"the drain ends, so that {nodes_text} can be uncordoned or replaced",
             confirm_command=NO_COMMAND
             if evidence.snapshot.unknown_fields
             else kschedx("simulate-drain", node_name),

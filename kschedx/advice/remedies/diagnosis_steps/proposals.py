@@ -5,7 +5,7 @@ is, such as "the CSI driver keeps crashing", and the actor is the component that
 the pod needs. `Proposals` merges the steps for the diagnosis with the steps for its leads, so that
 the repair of the root cause comes first.
 
-An actor's `certainty` is SEEN if it is certain which program it is. `facts.followed` is the
+An actor's `certainty` is SEEN if it is certain which program it is. `facts.actor_diagnosis` is the
 diagnosis of the actor's own pod or workload, if kschedx has made one. A lead has the code `CIRCLE`
 if pods wait for each other.
 """

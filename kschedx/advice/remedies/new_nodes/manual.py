@@ -81,7 +81,8 @@ def larger_machine_steps(evidence: Evidence) -> Iterator[ManualStep]:
     It applies if the pod lacks nothing but cpu or memory.
     """
     shortage = evidence.shortage
-    # `shortage.others` are nodes that the pod may use, but that reject it for another reason.
+    # `other_rejection_groups` has nodes that the pod may use, but that reject it for another
+    # reason.
     if shortage is None or shortage.other_rejection_groups or not is_one_computer(evidence.cluster):
         return
     if {CPU, MEMORY}.issuperset(shortage.resources):
@@ -180,8 +181,8 @@ def _awaited_group_creator(evidence: Evidence, proposer: Proposer) -> str:
     is_new_shortage = (
         evidence.shortage is not None and (evidence.waited_seconds or 0) <= RETRY_SECONDS
     )
-    # `is_undecided` means that it is not known whether the autoscaler adds a node. Waiting is advised
-    # only if the diagnosis has no edit to offer.
+    # `is_undecided` means that it is not known whether the autoscaler adds a node. Waiting is
+    # advised only if the diagnosis has no edit to offer.
     if not (is_new_shortage and scale_up and scale_up.is_undecided) or any(
         proposer.edits(evidence)
     ):

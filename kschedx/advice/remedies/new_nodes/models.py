@@ -85,8 +85,8 @@ def is_in_dead_zone(edit: Edit, cluster: ClusterView) -> bool:
 
 def _comes_with_machine(taint: Taint, node: Node) -> bool:
     """Return whether every machine of this type has the taint, as with a GPU or spot taint."""
-    # A GPU taint is named after a resource of the node. A known taint with a `safe_if_clause` warns of a
-    # trait of the machine, such as arm64 processors.
+    # A GPU taint is named after a resource of the node. A known taint with a `safe_if_clause` warns
+    # of a trait of the machine, such as arm64 processors.
     purpose = purpose_of(taint.key, taint.value)
     return taint.key in node.status.capacity or (
         purpose is not None and bool(purpose.safe_if_clause)

@@ -93,7 +93,7 @@ class RoomSearch(Record, dict=True):
         return ()
 
     def _tie_to_zone_if_needed(self, edit: Edit, edits: Edits) -> Edit:
-        """Return `edit` with `in_zone` set if its new nodes would not help in every zone.
+        """Return `edit` with `is_zone_required` set if its new nodes would not help in every zone.
 
         `edits` is the whole fix. It is simulated with the nodes in each other zone of their pool.
         """

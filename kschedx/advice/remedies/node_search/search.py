@@ -347,7 +347,8 @@ class _PodSolver(Solver[ProposedEdits]):
     def _test_edits(self, edits: Edits) -> Fix | None:
         """Replay and simulate the edits. Return None if they place no pod, or break a rule.
 
-        Edits that work but are forbidden are returned with `veto` set, for a "Do not" warning.
+        Edits that work but are forbidden are returned with `reason_to_avoid` set, for a "Do not"
+        warning.
         """
         # With fewer replicas, the pod needs no node: it is deleted.
         deletes_pod = isinstance(edits[0], ReduceReplicas)

@@ -438,8 +438,8 @@ def nodes_lacking_only_a_volume(evidence: Evidence) -> list[str]:
             if all(isinstance(cause, NoVolumeToBind) for cause in causes):
                 nodes.append(node)
         return list(dict.fromkeys(nodes))
-    # The scheduler rejects the pod before it looks at any node. `further_blockers` says what else would
-    # keep the pod off the nodes.
+    # The scheduler rejects the pod before it looks at any node. `further_blockers` says what else
+    # would keep the pod off the nodes.
     blockers = evidence.further_blockers.blockers if evidence.further_blockers else ()
     refusing_nodes = {node for blocker in blockers if blocker.checked for node in blocker.nodes}
     return [name for name in evidence.cluster.nodes if name not in refusing_nodes]

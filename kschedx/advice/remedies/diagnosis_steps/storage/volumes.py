@@ -147,8 +147,8 @@ class VolumeOnNodeProposer(Proposer):
         if can_copy_data:
             look_for = "the path of the data, and the reclaim policy"
             yield ManualStep(
-                f"Copy the data of claim {evidence.relative_name(diagnosis.claim)} to a volume on a usable "
-                "node, and recreate the claim for that volume",
+                f"Copy the data of claim {evidence.relative_name(diagnosis.claim)} to a volume on "
+                "a usable node, and recreate the claim for that volume",
                 expected_result="the pod can run there, with its data",
                 remedy=RemedyKind.MOVE_POD,
             ).with_check(checks.manifest("pv", diagnosis.volume, look_for))

@@ -290,7 +290,8 @@ class QuotaExceededProposer(RefusedProposer):
             return step
         refusal = self.diagnosis.refusal(evidence)
         if isinstance(refusal, QuotaRefusal):
-            # `requested_amount` is 0 if the pod omits a required amount, which no higher limit would cure.
+            # `requested_amount` is 0 if the pod omits a required amount, which no higher limit
+            # would cure.
             if not refusal.requested_amount or refusal.injected_container:
                 return step
             hard = format_exact(counted_resource(refusal.resource), refusal.hard)

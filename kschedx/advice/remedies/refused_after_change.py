@@ -1,0 +1,54 @@
+"""Finds the fixes for a workload whose pods the API server refuses after the user's change.
+
+It runs the search of `refusal_search.py` with the quotas, limits and classes that the change
+leaves, and keeps the fixes that suit that change.
+"""
+
+from collections.abc import Iterator
+
+from kschedx.advice.fix import Fix
+from kschedx.advice.remedies.refusal_search import RefusalSolver
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trials.goal import GoalSearch
+from kschedx.advice.trials.in_cluster import InCluster
+from kschedx.advice.trials.review import Review
+from kschedx.advice.trials.search import ProposedEdits
+from kschedx.advice.wording.fixes import scope_for
+from kschedx.base.record import replace
+from kschedx.model.api.core import Namespace, ServiceAccount
+from kschedx.model.api.policy import LimitRange, ResourceQuota
+from kschedx.model.api.scheduling import PriorityClass
+from kschedx.model.cluster.admission.named_objects import KINDS_BY_REFUSAL_CODE
+from kschedx.model.cluster.workloads.ownership import Owner
+
+
+def fixes_for_refused_pods(goal: GoalSearch, owner: Owner, review: Review) -> Iterator[Fix]:
+    """Yield the fixes for the workload `owner`, whose pods are refused after the user's change."""
+    workload = goal.rollout.worst_run.item if goal.rollout else goal.workload_after(owner)
+    if workload is None:
+        return
+    # Admission sees the limits and classes as the change leaves them.
+    before = goal.cluster.snapshot
+    after = goal.run.world.snapshot
+    kinds = LimitRange, Namespace, PriorityClass, ResourceQuota, ServiceAccount
+    snapshot = replace(
+        before, objects={**before.objects, **{kind: after.all(kind) for kind in kinds}}
+    )
+    solver = RefusalSolver(workload, snapshot, goal.run.scenario.control_plane, goal)
+    # It is no fix to recreate a class or a ServiceAccount that the change deletes.
+    deletes_named_object = any(
+        before.all(kind).keys() - after.all(kind).keys() for kind in KINDS_BY_REFUSAL_CODE.values()
+    )
+    for fix in solver.solve(review):
+        if fix.reason_to_avoid or (
+            deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING
+        ):
+            continue
+        if not fix.is_simulated:
+            yield InCluster(
+                scope_for(goal.typical_pod(owner), goal.cluster, is_new_pod=True)
+            ).price_fix(fix)
+        elif (
+            fix.solves_problem or not goal.simulate(ProposedEdits(fix.edits, owner=owner)).refusals
+        ):
+            yield fix
