@@ -9,7 +9,7 @@ slowest:
 3. Everything else, including items that these paths refuse, is first decoded to plain values
    (dicts, lists and scalars), which `ValueReader` converts leniently.
 
-A document is `is_from_folder_or_archive` if it was found in a folder or an archive, and not named by the user.
+`is_from_folder_or_archive` means that a document was found there, and not named by the user.
 """
 
 from __future__ import annotations

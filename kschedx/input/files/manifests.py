@@ -130,7 +130,7 @@ class Manifests(Record, dict=True):
     documents: Mapping[ManifestKey, Manifest] = field(default_factory=dict)
     """The objects of all kinds with all their fields, in their order."""
     has_malformed: bool = False
-    """Whether an object has a value of a wrong type. It is in `documents`, but not in `written`."""
+    """Whether an object has a value of a wrong type. It is in `documents`, not `all_objects`."""
     deployers: Mapping[ManifestKey, Deployer] = field(default_factory=dict)
     """The release or application that deploys each object that kschedx has rendered."""
     has_conflicting_folders: bool = False
@@ -204,7 +204,7 @@ class Manifests(Record, dict=True):
 
     @property
     def items(self) -> Iterator[Object]:
-        """All objects in `written`, of all kinds."""
+        """Each object in `all_objects`, of all kinds."""
         return (item for by_key in self.all_objects.objects.values() for item in by_key.values())
 
     @cached_property
@@ -366,8 +366,8 @@ def manifests_of(
     """Read the manifests in `files`. `namespace` is the default for objects without one.
 
     If an object occurs twice, the later one is used, and a different earlier one is listed in
-    `Manifests.skipped_inputs`. Each of `rendered` is one object as JSON, under the name of the file that it
-    was rendered from.
+    `Manifests.skipped_inputs`. Each of `rendered` is one object as JSON, under the name of the file
+    that it was rendered from.
 
     Raises KschedxError, with the location, for unreadable input, unrendered templates and patches.
     With `skip_others`, patches and files that are not plain manifests are skipped instead. With

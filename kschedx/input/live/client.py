@@ -115,7 +115,9 @@ class ClusterConnection:
     def get(
         self, path: str, *, accept: str = "application/json", seconds: float | None = None
     ) -> HttpResponse:
-        """Send one GET request. If the body exceeds PART_BYTES, the rest is in `HttpResponse.remaining_chunks`.
+        """Send one GET request.
+
+        If the body exceeds PART_BYTES, the rest is in `HttpResponse.remaining_chunks`.
 
         `seconds` replaces the connection's timeouts for this request. Raises NoAnswerError if a
         retry may succeed, otherwise KschedxError.

@@ -80,8 +80,8 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
 ) -> Snapshot:
     """Read every object that affects scheduling, without applying kschedx's defaults.
 
-    Kinds that cannot be read are listed in `Snapshot.unreadable_kinds`. Raises KschedxError if the server
-    cannot be used, or if a kind in `essential` cannot be read.
+    Kinds that cannot be read are listed in `Snapshot.unreadable_kinds`. Raises KschedxError if the
+    server cannot be used, or if a kind in `essential` cannot be read.
 
     RBAC may forbid listing pods or nodes cluster-wide. In that case, each forbidden kind is read
     only in `namespaces`, or in `default_namespace` if those turn out to be the names of kinds.

@@ -5,8 +5,9 @@ difference matters: "Tolerations: <none>" proves that a pod has none, but a past
 that line proves nothing. So this module also finds the cuts, where lines may have been left out.
 
 A section is a line "Label: value" with the lines below it. A layout lists the sections that kubectl
-prints for a kind, as `section_fields` in their order. A row has `is_always_printed` set if kubectl never omits it. Its
-`path` names its field, after a "+" if the row's reader returns whole fields of the object.
+prints for a kind, as `section_fields` in their order. A row has `is_always_printed` set if kubectl
+never omits it. Its `path` names its field, after a "+" if the row's reader returns whole fields of
+the object.
 """
 
 from collections.abc import Sequence
@@ -155,7 +156,8 @@ FROM_RECENT_KUBECTL: Final = "recent"
 NO_EVENTS: Final = "no events"
 """A key in `Draft.value`, true if the description ends with "Events: <none>"."""
 
-# The keys of `Draft.unreadable_sections`. In a warning to the user, each follows the name of the object.
+# The keys of `Draft.unreadable_sections`. In a warning to the user, each follows the name of the
+# object.
 CUT_OFF: Final = "is cut"
 LOST_INDENTATION: Final = "has lost its indentation and is ambiguous"
 GARBLED: Final = "has an unknown form"

@@ -2,9 +2,9 @@
 
 For example, `kubectl describe pod` does not print the pod's scheduler, but the source of its
 FailedScheduling event shows it. Most functions here change drafts in place. A draft is an object as
-far as the text shows it: `value` has its fields as in JSON, and `unknown` has the paths of the
-fields that are missing or only guessed. Constants such as `unknown.PHASE` are those paths, except
-for SOME_NODE, UNNAMED and NO_NAME, which stand in for names that the text does not show.
+far as the text shows it: `value` has its fields as in JSON, and `unknown_fields` has the paths of
+the fields that are missing or only guessed. Constants such as `unknown.PHASE` are those paths,
+except for SOME_NODE, UNNAMED and NO_NAME, which stand in for names that the text does not show.
 """
 
 import re

@@ -5,8 +5,8 @@ value" with the lines below it. `SectionField("Priority", "spec.priority", numbe
 section "Priority" gives the field spec.priority, and that the function `number` reads it. The
 constants named `unknown.X` are such field paths. Start at `LAYOUTS`, near the end.
 
-`always=True` marks a section that kubectl never omits, so that its field is unknown if the text
-lacks it. A "+" before a path means that the reader returns whole fields of the object.
+`is_always_printed=True` marks a section that kubectl never omits, so that its field is unknown if
+the text lacks it. A "+" before a path means that the reader returns whole fields of the object.
 
 Upstream: kubectl pkg/describe/describe.go (1.17 to 1.34).
 """

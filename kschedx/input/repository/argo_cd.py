@@ -342,7 +342,7 @@ def _helm_build(source: _ApplicationSource, context: Context) -> Build:
     else:
         chart = local_chart(source.tree, source.folder)
     value_files = _value_files(source, context)
-    # If both are set, `valuesObject` replaces `values_files`.
+    # If both are set, `valuesObject` replaces `values`.
     uses_values_text = options.get("values") and not options.get("valuesObject")
     inline_key = "values" if uses_values_text else "valuesObject"
     inline = options.get(inline_key) or {}

@@ -5,9 +5,9 @@ of a file of values that nothing refers to. This module takes the changed files 
 deployed, and removes those that a *build* (a run of kustomize or Helm, or a set of plain manifests)
 accounts for. The rest are reported as not checked.
 
-A build's `origins` are the files of the repository that it reads, and `deployed_paths` are those of them that
-it is known to deploy. A *root* is a kustomization, chart or folder that nothing else includes. It
-is rendered as it is now (`new`), and as it was at --base-ref (`old`).
+A build's `input_paths` are the files of the repository that it reads, and `deployed_paths` are
+those of them that it is known to deploy. A *root* is a kustomization, chart or folder that nothing
+else includes. It is rendered as it is now (`new`), and as it was at --base-ref (`old`).
 """
 
 import shlex

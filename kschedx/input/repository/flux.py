@@ -63,7 +63,8 @@ def builds_of_kustomization(item: Item, source: Source, context: Context) -> lis
     downloads = context.tools.downloads
     server = context.tools.kube_version
     build = KustomizeCollector(downloads, server).build(tree, path, content, item.name, source)
-    # `collection_error` is an error found while the files were collected, such as a missing resource.
+    # `collection_error` is an error found while the files were collected, such as a missing
+    # resource.
     if isinstance(build.collection_error, RenderError) and isinstance(tree, IgnoringTree):
         # A file may be in git, but be left out of Flux's artifact. If the build fares differently
         # with all files, tell the user that this is the cause.
@@ -71,7 +72,8 @@ def builds_of_kustomization(item: Item, source: Source, context: Context) -> lis
             tree.whole, path, content, item.name, source
         )
         if str(unfiltered.collection_error) != str(build.collection_error):
-            why = f"{build.collection_error} in Flux's artifact: .sourceignore or the source leaves it out"
+            error = build.collection_error
+            why = f"{error} in Flux's artifact: .sourceignore or the source leaves it out"
             build = replace(build, collection_error=RenderError(why))
     annotations = dict(mapping_or_empty(value_at(spec, "commonMetadata.annotations")))
     if spec.get("force"):  # it acts as if each object had the annotation
@@ -124,7 +126,7 @@ def prunes_when_removed(item: Item) -> bool:
         labels=_string_map_at(item, "metadata.labels"),
         annotations=_string_map_at(item, "metadata.annotations"),
     )
-    # With one of the options of `FLUX.keep`, the Kustomization itself is not pruned.
+    # With one of the options of `FLUX.keep_options`, the Kustomization itself is not pruned.
     if item.spec.get("suspend") or any(
         option.is_enabled_in(metadata) for option in FLUX.keep_options
     ):

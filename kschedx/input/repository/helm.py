@@ -5,8 +5,8 @@ rendered twice if its output can depend on something that kschedx cannot know: a
 secret for which `UNKNOWN_VALUE` stands in. Comparing both outputs shows which fields depend on it.
 OutOfReachError means that the output cannot be known, and RenderError that helm fails.
 
-A file's `repository_path` is its path in the user's repository. It is empty for a file that is downloaded,
-unpacked or generated, which the user cannot edit.
+A file's `repository_path` is its path in the user's repository. It is empty for a file that is
+downloaded, unpacked or generated, which the user cannot edit.
 """
 
 from __future__ import annotations

@@ -88,8 +88,9 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
     @cached_property
     def deployed_paths(self) -> frozenset[str]:
         # A kustomization or chart that is only read as data still needs a check of its own. So the
-        # files that mark one count only through `included` and through the charts' own `deployed_paths`.
-        # `tool_for` is true for such a file, which is a kustomization.yaml or Chart.yaml, say.
+        # files that mark one count only through `included` and through the charts' own
+        # `deployed_paths`. `tool_for` is true for such a file, which is a kustomization.yaml or
+        # Chart.yaml, say.
         chart_files = {path for chart in self.charts.values() for path in chart.input_paths}
         others = (
             path for path in self.input_paths if not tool_for(path) and path not in chart_files

@@ -6,9 +6,9 @@ no manifest is reported, either as `SkippedInput` (not checked, such as an encry
 `Unrendered` (an error, such as a chart that fails). An error that the base has too is not blamed on
 the change.
 
-`Manifests` keeps the first kind in `unread`, and the second in `unrendered`. An `Unrendered` whose
-`tool` is FILE is one invalid file, and its `folder` is then the path of that file. Its `why` is
-empty if rendering was not tried.
+`Manifests` keeps the first kind in `skipped_inputs`, and the second in `unrendered_folders`. An
+`Unrendered` whose `tool` is FILE is one invalid file, and its `folder` is then the path of that
+file. Its `failure_reason` is empty if rendering was not tried.
 """
 
 from __future__ import annotations

@@ -332,7 +332,8 @@ class Repository:
 
     def _is_as_in_base(self, build: Build) -> bool:
         """Return whether `build` is a kustomization whose files are all local and unchanged."""
-        # With a `collection_error`, an error from collecting its files, the list of files may be incomplete.
+        # With a `collection_error`, an error from collecting its files, the list of files may be
+        # incomplete.
         if not isinstance(build, KustomizeBuild) or build.collection_error or build.charts:
             return False
         return all(
@@ -394,7 +395,7 @@ class Repository:
             return RenderedRoot(root, new)
         old = self.start_rendering(renderer, root, self.base)
         # A changed file that no root reads may be deployed by an ApplicationSet that is not known
-        # yet. `unread_changes` lists such files, or returns None if they are unknown.
+        # yet. `find_unread_changed_files` lists such files, or returns None if they are unknown.
         may_have_unread_changes = renderer.tools.find_unread_changed_files() != []
         if may_have_unread_changes:
             for version in (new, old):

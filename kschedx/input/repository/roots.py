@@ -165,7 +165,7 @@ class Root(Record):
         chart_yaml = first_mapping(tree.file(self.files[0]), self.files[0])
         chart_name = text_at(chart_yaml, "name")
         release = options.release or re.sub(r"[^a-z0-9.]", "-", chart_name.lower()).strip("-.")
-        # A file with an `repository_path` is in the repository, so it is read from this version.
+        # A file with a `repository_path` is in the repository, so it is read from this version.
         values = (
             tree.file(file.repository_path) if file.repository_path else file
             for file in options.values

@@ -31,7 +31,7 @@ class KnownActor(Record):
     workload_name_pattern: str = ""
     """A regular expression for the names and the app labels of the program's workloads."""
     excluded_pods: str = ""
-    """A regular expression for workloads that `workload_name_pattern` matches too, but that are other programs."""
+    """A regular expression for other programs' workloads that `workload_name_pattern` matches."""
     per_node: bool = True
     """Whether the program has a pod on each node that it serves, unlike a central controller."""
     may_be_hidden: bool = False
@@ -217,7 +217,9 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
         _controller(
             ("vpc.amazonaws.com/pod-eni",),
             "the control plane of EKS",
-            check_advice="Check that DaemonSet aws-node has ENABLE_POD_ENI=true, and use no t types",
+            check_advice=(
+                "Check that DaemonSet aws-node has ENABLE_POD_ENI=true, and use no t types"
+            ),
             limit=(
                 "Each pod with a security group takes one, "
                 "and the instance type fixes their number."

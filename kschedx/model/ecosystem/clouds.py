@@ -359,8 +359,8 @@ AKS_OF_MACHINES: Final = PoolKind(
     cloud=AZURE,
     label=AKS.label,
     # The help of az calls --vm-sizes optional, but the command fails without it.
-    resize_command=f"az aks nodepool manual-scale update {_AKS_POOL} --current-vm-sizes {{vm_size}} "
-    "--vm-sizes {vm_size} --node-count {size}",
+    resize_command=f"az aks nodepool manual-scale update {_AKS_POOL} "
+    "--current-vm-sizes {vm_size} --vm-sizes {vm_size} --node-count {size}",
     set_maximum_command=f"{_AKS_PROFILE} --max-count {{maximum}}",
     set_minimum_commands=(f"{_AKS_PROFILE} --min-count {{minimum}} --max-count {{maximum}}",),
     create_command=AKS.create_command,

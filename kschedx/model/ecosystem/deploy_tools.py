@@ -101,7 +101,7 @@ class DeployTool(Record):
     force_option: ToolOption | None = None
     """Option that makes the tool delete and recreate an object if its update is rejected.
 
-    If the object also has the `replace` option, it is always recreated.
+    If the object also has the `replace_option`, it is always recreated.
     """
     server_side_option: ToolOption | None = None
     """Option that makes the tool apply an object server-side, and force conflicts."""

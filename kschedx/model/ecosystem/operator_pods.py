@@ -4,8 +4,9 @@ With it, `check` derives the pods of a manifest before any exists. A CloudNative
 3 instances, for example, gets the pods pg-1 to pg-3, which prefer different nodes. In texts, {name}
 is the resource's name, {part} that of one set of its pods, and {whole} that of a parent resource.
 `pod_rules.py` explains the fields of an entry. `operators.py` has the paths of the pods' settings
-in each kind, and names the versions of the operators. In `inherits_from_parts` and `default_replicas`, the part "" is
-the resource's spec itself. In `no_pods_when` and `required_type_values`, the value None stands for an absent field.
+in each kind, and names the versions of the operators. In `inherits_from_parts` and
+`default_replicas`, the part "" is the resource's spec itself. In `no_pods_when` and
+`required_type_values`, the value None stands for an absent field.
 
 Some kinds are modelled in a particular way:
 - A TaskRun without `computeResources` counts the sum of `taskSpec.steps` and `stepSpecs`.

@@ -5,9 +5,10 @@ CloudNativePG gets a toleration through `spec.affinity.tolerations` of its Clust
 has one `OwnerKind` with such paths for each kind. Fixes use it to name the right field, and a
 snapshot uses it to decide which fields of the resource to keep.
 
-In an entry, `setting_paths` has the paths that advice names, and `exact_paths` has those to read where the
-two differ. An empty path there means that the setting is not read. In `other_paths`, the key "" is
-the spec itself. A kind with `listed=False` is not listed from a live cluster.
+In an entry, `setting_paths` has the paths that advice names, and `exact_paths` has those to read
+where the two differ. An empty path there means that the setting is not read. In `other_paths`, the
+key "" is the spec itself. A kind with `is_read_from_cluster=False` is not listed from a live
+cluster.
 
 The fields were read from the CRDs of these versions: Argo Rollouts 1.10, OpenKruise 1.9, Strimzi
 1.2, CloudNativePG 1.30, Zalando's operator 2.0, ECK 3.5, the Prometheus operator 0.93, RabbitMQ's

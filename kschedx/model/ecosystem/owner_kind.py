@@ -134,8 +134,8 @@ class OwnerKind(Record):
     other_paths: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """Further places in the spec that hold settings, each with the paths of the settings below it.
 
-    The places are written like `part_paths`, and "" is the spec itself. A place that is also in `part_paths`
-    is a set of pods whose fields differ from those of the other sets.
+    The places are written like `part_paths`, and "" is the spec itself. A place that is also in
+    `part_paths` is a set of pods whose fields differ from those of the other sets.
     """
     extra_fields: Mapping[str, Scalar] = field(default_factory=dict)
     """Further fields that a snapshot keeps, such as the update strategy, each with its type.

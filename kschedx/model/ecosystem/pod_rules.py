@@ -103,11 +103,11 @@ class PodRules(Record):
     max_multiplier_path: str = ""
     """The field that caps the factor in `multiplier_path`."""
     may_keep_shards: bool = False
-    """Whether the operator may keep the pods of removed shards when `multiplier_path` is lowered."""
+    """Whether the operator may keep the pods of removed shards if `multiplier_path` is lowered."""
     default_resources: Amounts = field(default_factory=dict)
     """The main container's resources if the custom resource states none."""
     adds_container: bool = False
-    """Whether the operator adds `main_container_name`, so that all stated containers are sidecars."""
+    """Whether the operator adds the main container, so that all stated containers are sidecars."""
     resources_in_pod_spec: bool = False
     """Whether a fix puts resources into the embedded pod spec, which older operators need."""
     pod_spec_overrides: bool = False

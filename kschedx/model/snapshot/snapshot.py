@@ -163,7 +163,7 @@ class ConfigContents(Record):
     presence_by_key: dict[str, bool] = field(default_factory=dict)
     """The keys of the data that the change has written (True) or removed (False)."""
     keeps_other_keys: bool | None = True
-    """Whether the object keeps the keys that are not in `keys`; None if that is not known."""
+    """Whether the object keeps the keys that are not in `presence_by_key`; None if unknown."""
     assumes_all_keys: bool = False
     """Whether the object is assumed to have all keys that pods need, as if an operator made it."""
     binary_keys: frozenset[str] = frozenset()
@@ -252,7 +252,7 @@ class Snapshot(Record):
     None means that the object does not exist.
     """
     immutable_objects: frozenset[tuple[str, str, str]] = frozenset()
-    """The objects in `config_data_keys` that have `immutable: true`, and so cannot get another key."""
+    """The objects in `config_data_keys` that have `immutable: true`, so they cannot gain a key."""
     may_gain_objects: frozenset[str] = frozenset()
     """The namespaces in which a change starts a Job or an operator, which may create Secrets."""
     written_configs: Mapping[tuple[str, str, str], ConfigContents] = field(default_factory=dict)

@@ -97,7 +97,7 @@ class Proposal(Record, kw_only=True):
         return runs_to_completion(item) or (isinstance(item, Workload) and bool(item.name_label))
 
     def with_typed_object(self, cluster: Snapshot, release: Release) -> Self:
-        """Return a copy with `after.typed` and `update` filled in. Raises WrongTypeError."""
+        """Return a copy with `after.typed_object` and `update` filled in. Raises WrongTypeError."""
         kind = self.requested_object.type
         old = self.before.typed_object
         update = None

@@ -1,8 +1,8 @@
 """The interface that all autoscaler models implement, and its settings and result types.
 
-A model is made for one state of a cluster, and has two main uses. `predict_scale_up` explains whether one
-Pending pod will get a new node. `scale_up_plans` lists the nodes that would be added for all waiting pods,
-so that a simulation can add them.
+A model is made for one state of a cluster, and has two main uses. `predict_scale_up` explains
+whether one Pending pod will get a new node. `scale_up_plans` lists the nodes that would be added
+for all waiting pods, so that a simulation can add them.
 """
 
 from collections.abc import Iterator, Sequence
@@ -72,10 +72,10 @@ class Autoscaler(Protocol):
         """Predict whether a node is added for the pod."""
 
     def plans_node_for(self, pod: Pod) -> bool:
-        """Return whether a node is surely planned for the pod. This is a shortcut for `predict_scale_up`.
+        """Return whether a node is surely planned for the pod.
 
-        True means that `predict_scale_up` would have a node, and would not be undecided. False means nothing,
-        so a model need not implement this.
+        This is a shortcut for `predict_scale_up`. True means that its answer would have a node, and
+        would not be undecided. False means nothing, so a model need not implement this.
         """
         return False
 

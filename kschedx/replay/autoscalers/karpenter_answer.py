@@ -5,8 +5,8 @@ pending pods. Its result is a `Plan`. This module turns plans into an answer for
 what the real cluster shows: nodes that are starting already, and launches that have failed.
 
 A pod's "own" pools are the NodePools that it is meant for, by their labels and taints. In a plan,
-a pod is `rejected` if Karpenter ignores it as invalid, and `refused` if it was tried and got no
-node. A NodePool is `skip_reason_by_pool` if it is unusable for all pods.
+a pod is `rejected` if Karpenter ignores it as invalid, and in `refusals_by_pod` if it was tried and
+got no node. A NodePool is in `skip_reason_by_pool` if it is unusable for all pods.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -430,7 +430,8 @@ def _why_ignored(plan: Plan, pod: Pod, snapshot: Snapshot) -> Reason | None:
         if any(placed.key == pod.key for placed in pods):
             return Why.EXPECTED_ON.of(node=node_name)
     refused = plan.refusals_by_pod.get(pod.key)
-    # `for_all_pools` is one reason for all NodePools. If some are skipped, their own reasons say more.
+    # `for_all_pools` is one reason for all NodePools. If some are skipped, their own reasons say
+    # more.
     if refused is not None and refused.for_all_pools is not None and not plan.skip_reason_by_pool:
         return Why.QUOTED.of(text=messages.refusal_text(refused.for_all_pools))
     return None

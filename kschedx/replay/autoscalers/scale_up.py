@@ -141,7 +141,8 @@ class ScaleUp(Record):
     def obstacle(self) -> Obstacle | None:
         """The limit or failure that stops the autoscaler from adding a node; None if none does."""
         if self.expected_node is not None:
-            # With `will_retry`, the trouble is a failed launch, and not that the node is unsuitable.
+            # With `will_retry`, the trouble is a failed launch, and not that the node is
+            # unsuitable.
             failure = self.new_node_problem if self.will_retry else None
             return obstacle_in(str(failure.values.get("error", ""))) if failure else None
         nearest = self.likeliest_group

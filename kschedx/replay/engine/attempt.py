@@ -137,7 +137,8 @@ class Preemption(Record):
         """Why kschedx cannot tell whether preemption evicts pods; empty if it can tell."""
         if not (self.unchecked_rules and self.best_nodes and self.enabled):
             return ""
-        return f"whether pods are evicted depends on {join_names(self.unchecked_rules)}, not checked here"
+        rule_names = join_names(self.unchecked_rules)
+        return f"whether pods are evicted depends on {rule_names}, not checked here"
 
 
 class Attempt(Record, dict=True):

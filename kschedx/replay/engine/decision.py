@@ -67,7 +67,7 @@ def node_counts_by_cause(attempt: Attempt) -> dict[str, int]:
         sentences = (cause.sentence() for cause in attempt.prefilter_rejection.causes)
         return dict.fromkeys(sentences, attempt.node_count)
     counts = Counter[str]()
-    # The nodes of a group reject the pod in the same way, and `group.like` stands for them all.
+    # The nodes of a group reject the pod in the same way, and `template_trace` stands for them all.
     for group in attempt.grouped_traces.alike:
         if first_verdict := group.template_trace.reported_verdict:
             node_count = len(group.causes_by_node)  # it has one entry for each node

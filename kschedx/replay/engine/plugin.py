@@ -79,8 +79,8 @@ class Reads(enum.IntEnum):
 class Plugin:
     """Base class of filter and score plugins.
 
-    A plugin can declare which inputs it reads, for example by overriding `pod_parts_read`. The scheduler
-    caches the plugin's results only if it does so.
+    A plugin can declare which inputs it reads, for example by overriding `pod_parts_read`. The
+    scheduler caches the plugin's results only if it does so.
     """
 
     name: ClassVar[str]

@@ -172,12 +172,12 @@ class HypotheticalRules(Record):
     They are in the order in which the scheduler would find them. It reports only the first.
     """
     rules: Rules | None
-    """The filter rules that remain once the `ignored_rejections` rejections are assumed to be fixed.
+    """The filter rules that remain once the `ignored_rejections` are assumed to be fixed.
 
     None if the scheduling cycle would then end in an error.
     """
     error: str = ""
-    """The error that the scheduler would report after the `ignored_rejections` rejections are fixed."""
+    """The error that the scheduler would report after the `ignored_rejections` are fixed."""
 
 
 def without_claims(

@@ -37,7 +37,7 @@ class Ability(enum.Enum):
     """
 
     FILTER_NODE = "check a pod against a single node"
-    """The engine can filter single nodes: it implements `rules` and `hypothetical_rules`."""
+    """The engine can filter single nodes with `prepare_rules` and `hypothetical_rules`."""
     PREEMPT = "evict pods"
     """The engine models preemption: it sets `Attempt.preemption` if no node fits."""
     SCORE = "rank nodes"
@@ -45,7 +45,7 @@ class Ability(enum.Enum):
     SIMULATE = "play what happens over time"
     """The engine can be used in simulations: it implements `queue`."""
     BATCH = "decide about queues and groups of pods"
-    """The engine schedules queues and PodGroups: it implements `run_batch_session` and `victims`."""
+    """The engine schedules queues and PodGroups with `run_batch_session` and `victims`."""
 
 
 class Scheduler:

@@ -121,7 +121,7 @@ class AlikeNodes(Record, dict=True, eq=False):
         return NodeTrace(node, tuple(verdicts), self.template_trace.fits_without_nominated)
 
     def cause_at(self, index: int) -> Mapping[str, Cause]:
-        """Return each node's counterpart of `example.causes[index]`, by node name."""
+        """Return each node's counterpart of `first_trace.causes[index]`, by node name."""
         if index not in self._cause_at:
             causes = map(itemgetter(index), self.causes_by_node.values())
             self._cause_at[index] = dict(zip(self.causes_by_node, causes, strict=True))

@@ -5,8 +5,8 @@ one until the preemptor fits, and then put back those that are not needed after 
 
 A "slot" is a pair of a flavor and a resource, and the "short" slots are those in which the
 preemptor lacks quota. A "node" is a cohort or a ClusterQueue in the tree of cohorts, not a machine.
-Its `path_to_root` leads from itself up to the root. Its `total` is its nominal quota plus what its children
-lend to it, and it `borrows` if it uses more than that.
+Its `path_to_root` leads from itself up to the root. Its `total` is its nominal quota plus what its
+children lend to it, and it `borrows` if it uses more than that.
 
 Upstream: kueue pkg/scheduler/preemption (v0.19.2).
 Differences: candidates are listed once for all preemptors, and those that cannot help are left out.
@@ -203,8 +203,8 @@ class _VictimSearch:
     def find_common_cohort(self, other_queue: QuotaNode) -> tuple[int, tuple[QuotaNode, ...]]:
         """Find the lowest cohort above both the preemptor's queue and `other_queue`.
 
-        Return the cohort's index in the preemptor's `path_to_root`, and the branch of `other_queue`: the
-        nodes from that queue up to the cohort, without the cohort.
+        Return the cohort's index in the preemptor's `path_to_root`, and the branch of
+        `other_queue`: the nodes from that queue up to the cohort, without the cohort.
         """
         cache = self.queue.branches
         if other_queue not in cache:
@@ -241,9 +241,10 @@ class _ClassicalSearch(_VictimSearch):
         return ()
 
     def _find_lowest_fit_index(self) -> int:
-        """Return the index of the lowest node in the queue's `path_to_root` whose quota covers the request.
+        """Return the index of the lowest node whose quota covers the request.
 
-        Return the length of the path if there is no such node.
+        The index is into the queue's `path_to_root`. Return the length of the path if there is no
+        such node.
         """
         remaining = self.needed
         for index, node in enumerate(self.queue.path_to_root):

@@ -54,7 +54,7 @@ class QuotaNode:
         """The usage. For a cohort, that is what its children use beyond what they have kept."""
         self._share: Share | None = None
         self.branches: dict[QuotaNode, tuple[int, tuple[QuotaNode, ...]]] = {}
-        """A cache for preemption.py of where the `path_to_root` of another node joins this node's."""
+        """A cache for preemption.py of where another node's `path_to_root` joins this node's."""
 
     def _read_quotas(self, spec: CohortSpec | ClusterQueueSpec) -> None:
         """Fill `nominal`, `borrowing_limit` and `lending_limit`."""

@@ -3,12 +3,13 @@
 `replay_admission` builds Kueue's state from a snapshot of the cluster, runs its scheduler until
 nothing changes, and converts the final state into the types of results.py. That is one "round".
 Further rounds, in which evicted Workloads have given their quota back, are computed on demand.
-`GapFinder` lists what could change the result but was not read or is not modelled. Such a gap is
-`decisive` if it makes the verdict on quota uncertain, and otherwise only deserves a note.
+`GapFinder` lists what could change the result but was not read or is not modelled. Such a gap has
+`makes_verdict_uncertain` set if it affects the verdict on quota, and otherwise only deserves a
+note.
 
 An `Applicant` is a Workload with its state in the replay. It holds quota unless its `held_pod_sets`
-is None. Its `checks` are the admission checks that it waits for, and `barred_by` is what keeps it
-from being tried at all, such as a stopped queue.
+is None. Its `admission_checks` are the admission checks that it waits for, and `barred_by` is what
+keeps it from being tried at all, such as a stopped queue.
 """
 
 from __future__ import annotations

@@ -134,7 +134,10 @@ class PodSetQuota(Record):
     requests: Mapping[str, int]
     """The requests of all these pods together, by resource."""
     flavors: Mapping[str, str] = {}
-    """The flavor of each resource. If there are `flavor_rejections`, the pod set needs preemption for it."""
+    """The flavor of each resource.
+
+    If there are `flavor_rejections`, the pod set needs preemption for it.
+    """
     flavor_rejections: tuple[Misfit, ...] = ()
     """Why flavors do not fit, in the order in which the ClusterQueue lists them.
 

@@ -180,8 +180,8 @@ def unknown_scale_up(
 def scale_up(world: World, pod: Pod, model: _ModelFactory | None = None) -> ScaleUp | None:
     """Return the autoscaler's decision for a pod that fits no node; None without an autoscaler.
 
-    If the autoscaler itself is broken or has stopped, the answer's `new_node_problem` says so. `model` is a
-    result of `lazy_autoscaler_model` to reuse.
+    If the autoscaler itself is broken or has stopped, the answer's `new_node_problem` says so.
+    `model` is a result of `lazy_autoscaler_model` to reuse.
     """
     autoscaler = (model or lazy_autoscaler_model(world))()
     if autoscaler is None:

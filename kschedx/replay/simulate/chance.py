@@ -174,7 +174,8 @@ class VictimSearch:
         `before` is the cluster in which to look for possible victims.
         """
         outcome = Outcome.worst_of(self._outcomes)
-        # `has_varying_victims`: the victims differ between orders. `cascades`: victims preempt in turn.
+        # `has_varying_victims`: the victims differ between orders. `cascades`: victims preempt in
+        # turn.
         may_have_missed_victims = outcome.has_varying_victims or (
             outcome.cascades and not self.is_settled
         )

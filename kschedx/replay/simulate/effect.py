@@ -68,7 +68,7 @@ class Effect(Record):
     down_seconds: int = 0
     """The longest total time without a Ready pod, not counting an outage that never ends."""
     dip_seconds: Hidden[int] = 0
-    """Like `down_seconds`, but the total time with fewer Ready pods than `expected`."""
+    """Like `down_seconds`, but the total time with fewer Ready pods than `expected_ready_count`."""
     failure_reason: Hidden[str] = ""
     """Why the loss of a pod fails the workload for good, as it can a Job; empty if it does not."""
 

@@ -130,7 +130,8 @@ class Experiment(Record, dict=True):
         """Return the experiment without edits, which shows what becomes of the pod's workload."""
         before = control_plane.initial_state(snapshot)
         item = rollable_owner(pod, snapshot)
-        # `snapshot.unknown` lists the fields that the input does not show, as in pasted output.
+        # `snapshot.unknown_fields` lists the fields that the input does not show, as in pasted
+        # output.
         if item is not None and not (why_not_simulated(item) or snapshot.unknown_fields):
             return cls(control_plane, before, snapshot, Owner.of(item), item)
         # No controller is simulated, so the outcome is about the pods that exist.
@@ -138,7 +139,8 @@ class Experiment(Record, dict=True):
         owner = live.owner if live else owner_of(pod.metadata)
         owner = owner or Owner(BARE_POD, pod.namespace, pod.name)
         top_owner = before.store.top_owner(owner)
-        # Only an operator's workload has `direct_pod_owners`. It stands for all pods of a custom resource.
+        # Only an operator's workload has `direct_pod_owners`. It stands for all pods of a custom
+        # resource.
         if top_owner != owner and before.store.workloads[top_owner].direct_pod_owners:
             owner = top_owner
         return cls(control_plane, before, snapshot, owner)
@@ -340,7 +342,8 @@ class Experiment(Record, dict=True):
         elif item is None and stored is not None and self.is_unattended:
             item = stored
         elif item is None and stored is not None and not stored.direct_pod_owners:
-            # There is nothing to apply. Only an operator's workload (with `direct_pod_owners`) keeps running.
+            # There is nothing to apply. Only an operator's workload (with `direct_pod_owners`)
+            # keeps running.
             setup.append(_FreezeWorkload(self.owner))
 
         def is_late(pod: PodView) -> bool:

@@ -178,7 +178,8 @@ class InitialState(Record, dict=True):
     def webhooks(self) -> tuple[ServedWebhook, ...]:
         """The webhooks that had a Ready pod when the cluster was read, and still apply."""
         required = required_webhooks(self.snapshot)
-        # `before_changes` is the cluster before any fix or simulation, if this snapshot has been edited.
+        # `before_changes` is the cluster before any fix or simulation, if this snapshot has been
+        # edited.
         served = served_webhooks(self.snapshot.before_changes or self.snapshot) if required else ()
         return tuple(candidate for candidate in served if candidate.webhook in required)
 

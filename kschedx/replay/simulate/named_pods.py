@@ -102,8 +102,8 @@ def replacement_for(item: NamedPods) -> PodReplacement:
 def basis_of(item: NamedPods) -> Basis:
     """Return how kschedx knows the operator's behaviour: by test, from source, or assumed."""
     replacement = replacement_for(item)
-    # `is_model_verified`: tests compare the simulation with the real operator. If the operator deletes no
-    # pods, the StatefulSet controller does, which is compared too.
+    # `is_model_verified`: tests compare the simulation with the real operator. If the operator
+    # deletes no pods, the StatefulSet controller does, which is compared too.
     if replacement.is_model_verified or not item.deletes_pods:
         return Basis.COMPARED
     return Basis.ASSUMED if replacement is UNKNOWN_OPERATOR else Basis.SOURCE

@@ -421,7 +421,7 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def endless_outside_wait(self) -> OutsideWait | None:
-        """What the controller waits for outside the simulation, if `outside_waits_never_end` is set."""
+        """What the controller waits for outside the simulation, if `outside_waits_never_end`."""
         return self.controller.outside_wait() if self.rollout.outside_waits_never_end else None
 
     def with_permanent_wait(self) -> SimulatedRollout:

@@ -5,7 +5,7 @@ binds the pod or carries out its preemption. Where the real order depends on cha
 equally good nodes, `World.choose` picks an option; option 0 is the least favourable for the
 workloads under test (`World.watched`). Other simulations then try the other options.
 
-A decision's `winners` are the best nodes for the pod, and are empty if it fits none.
+A decision's `best_nodes` are the best nodes for the pod, and are empty if it fits none.
 `World.changes` lists the times at which the workloads under test were changed. With
 `World.keeps_first_order`, the pods that wait at second 0 keep their given order in the queue.
 

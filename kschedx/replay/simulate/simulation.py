@@ -259,8 +259,8 @@ class Simulation:
     def _next_event_at(self, *, ignore_idle_limit: bool) -> Seconds | None:
         """Return the time of the next event, scheduling retry or session; None to end the run.
 
-        The run also ends if the cluster would be unchanged for more than `Timing.idle_limit_seconds` by
-        then, unless `ignore_idle_limit` is set.
+        The run also ends if the cluster would be unchanged for more than
+        `Timing.idle_limit_seconds` by then, unless `ignore_idle_limit` is set.
         """
         world = self.world
         times = [world.event_queue.next_at(), world.queue.next_event_at(world.pods_changed_at)]

@@ -2,8 +2,8 @@
 
 Simulated controllers read and write this store in place of an API server. An `Owner` is the kind,
 namespace and name of a workload, and a `LivePod` is the current state of a pod. A custom resource
-of an operator is stored as a workload too. Its `members` are the direct owners of its pods, such as
-the StatefulSets of a database cluster.
+of an operator is stored as a workload too. Its `direct_pod_owners` are the direct owners of its
+pods, such as the StatefulSets of a database cluster.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class ObjectStore:
         self.replica_set_counts = Counter[str]()
         """The number of ReplicaSets in each namespace."""
         self._replica_sets: dict[Owner, tuple[Owner, ...]] = {}
-        """The ReplicaSets of each workload, or the `members` of an operator's workload."""
+        """Each workload's ReplicaSets, or the `direct_pod_owners` of an operator's workload."""
         self._parents: dict[Owner, Owner] = {}
         """The parent of each workload for which no stored owner reference gives it.
 
@@ -80,7 +80,7 @@ class ObjectStore:
         self.daemon_sets = tuple(other for other in self.daemon_sets if other != owner)
 
     def adopt(self, item: Workload, *, stateful_sets: bool) -> None:
-        """Make an operator's workload the top owner of the pods of its `members`.
+        """Make an operator's workload the top owner of the pods of its `direct_pod_owners`.
 
         A stored StatefulSet remains a workload of its own, unless `stateful_sets` is set.
         """
@@ -116,7 +116,7 @@ class ObjectStore:
     def replica_sets_of(self, owner: Owner) -> tuple[Owner, ...]:
         """Return the ReplicaSets that an owner controls, even if the owner is not stored.
 
-        For an operator's workload, return its `members`.
+        For an operator's workload, return its `direct_pod_owners`.
         """
         return self._replica_sets.get(owner, ())
 

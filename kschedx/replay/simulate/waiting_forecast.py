@@ -45,7 +45,7 @@ class WaitingForecast(Record):
     stopping_pod_keys: tuple[str, ...]
     """The keys of the stopping pods that it waits for."""
     starting_pod_keys: tuple[str, ...]
-    """The keys of the starting pods that it waits for; empty if it waits for `stopping` ones."""
+    """The keys of the starting pods that it waits for; empty if it waits for stopping ones."""
     is_rollout: bool
     """Whether the workload has pods of an older revision, which may be stopping."""
     has_working_pod: bool

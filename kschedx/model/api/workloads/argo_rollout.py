@@ -366,7 +366,8 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
             return "blue-green"
         if self.canary.has_traffic_routing:
             return "canary with traffic routing"
-        return f"canary, surge {self.rollout_limits.max_surge}, unavailable {self.rollout_limits.max_unavailable}"
+        limits = self.rollout_limits
+        return f"canary, surge {limits.max_surge}, unavailable {limits.max_unavailable}"
 
     @property
     def is_rolling_out(self) -> bool:

@@ -163,7 +163,8 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
         policy = self.pod_update_policy or RECREATE
         if not self.replaces_pods:
             return policy
-        return f"{policy}, surge {self.rollout_limits.max_surge}, unavailable {self.rollout_limits.max_unavailable}"
+        limits = self.rollout_limits
+        return f"{policy}, surge {limits.max_surge}, unavailable {limits.max_unavailable}"
 
     @property
     def surge_pods(self) -> int:

@@ -123,7 +123,8 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
     def strategy_summary(self) -> str:
         if self.recreates:
             return RECREATE
-        return f"surge {self.rollout_limits.max_surge}, unavailable {self.rollout_limits.max_unavailable}"
+        limits = self.rollout_limits
+        return f"surge {limits.max_surge}, unavailable {limits.max_unavailable}"
 
     @property
     def is_rolling_out(self) -> bool:

@@ -103,7 +103,7 @@ class CreationRefusal(NotCreated, kw_only=True):
     injected_container: Hidden[str] = ""
     """The name of the injected container that is at fault; empty if the template is at fault."""
     reporting_workload: Hidden[str] = ""
-    """The workload whose controller made `report`; empty if it is the pod's own workload."""
+    """The workload whose controller made `reported_message`; empty if it is the pod's own."""
 
     @property
     def refused_noun(self) -> str:
@@ -384,8 +384,9 @@ def _describe_default_limit(refusal: ResourceRefusal) -> str:
     # To end the refusal, each field would have to take the present value of the other one.
     limit = refusal.accepted_amounts["requests"]
     request = refusal.accepted_amounts["limits"]
+    container = refusal.injected_container
     return (
-        f"LimitRange {refusal.object_name} gives the injected container {refusal.injected_container} a "
+        f"LimitRange {refusal.object_name} gives the injected container {container} a "
         f"{refusal.resource} limit of {limit}, below its request of {request}"
     )
 

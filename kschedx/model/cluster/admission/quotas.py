@@ -75,7 +75,7 @@ class QuotaRefusal(CreationRefusal, kw_only=True):
     claim: Hidden[str] = ""
     """The name of the refused claim; empty for a pod or a ReplicaSet."""
     added_amounts: Hidden[tuple[int, ...]] = ()
-    """For each change in `additions`, such as an injected sidecar, how much it adds to `need`."""
+    """How much each of `admission_additions`, such as a sidecar, adds to `requested_amount`."""
     is_overdrawn: Hidden[bool] = False
     """Whether the existing objects alone use more than the quota allows."""
     is_miscounted: Hidden[bool] = False
@@ -180,7 +180,8 @@ def next_quota_refusals(
     quotas = snapshot.all(ResourceQuota)
     for refusal in quota_refusals(next_pod, quotas.values(), others, idle=overdue, by_status=True):
         # The status can be verified only with all pods. count/pods includes finished pods, which a
-        # dump often leaves out. A `need` of 0 marks a missing request, which is not about usage.
+        # dump often leaves out. A `requested_amount` of 0 marks a missing request, which is not
+        # about usage.
         can_verify = (
             snapshot.complete and refusal.requested_amount and refusal.resource != POD_OBJECTS
         )

@@ -6,7 +6,7 @@ container istio-proxy that its template lacks, the workload's next pod is expect
 Controllers, the API server's own admission plugins and later updates change a pod as well. Those
 changes must not be carried over to a new pod, so much of this module filters them out.
 
-In a change, `written` is the template's value and `actual` is the pod's; None means unset. An
+In a change, `in_template` is the template's value and `in_pod` is the pod's; None means unset. An
 object's generation is 1 until its spec changes, and 0 if the input omits it.
 """
 

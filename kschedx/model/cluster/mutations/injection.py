@@ -126,7 +126,7 @@ def changed_injections(
         if not seen_containers:
             # The injector is on, but no example has its containers. Assume that the examples are
             # older than the switch, unless it was on before and may have no effect here.
-            # An older snapshot `lacks_switches`, so it may hide one that turns the injector off.
+            # An older snapshot lacks the switches, so it may hide one that turns the injector off.
             lacks_switches = examples.snapshot.lacks_injector_annotations
             may_be_ineffective = lacks_switches or not examples.may_be_installed(injector)
             if not (before.is_on and may_be_ineffective):

@@ -61,7 +61,7 @@ class ChangedAmount(NamedTuple):
     """The name of the VerticalPodAutoscaler that has set the amount; usually empty."""
 
     def is_known_for(self, container: Container) -> bool:
-        """Return whether a container of another template will certainly get `actual` too.
+        """Return whether a container of another template will certainly get `in_pod` too.
 
         It will if it states the same amount, or if an autoscaler sets the amount in any case.
         """
@@ -69,10 +69,10 @@ class ChangedAmount(NamedTuple):
         return bool(self.vpa_name) or is_same_amount(stated, self.in_template)
 
     def applies_to(self, container: Container) -> bool:
-        """Return whether a container of another template is expected to get `actual` too.
+        """Return whether a container of another template is expected to get `in_pod` too.
 
         Beyond `is_known_for`, a webhook that has raised an amount is taken to enforce a minimum, so
-        it will raise any other amount below `actual` too.
+        it will raise any other amount below `in_pod` too.
         """
         stated = getattr(container.resources, self.requests_or_limits).get(self.resource)
         if self.is_known_for(container):

@@ -281,7 +281,8 @@ def _assumptions_on_differences(
         container = containers.get(change.container)
         if container is None or change.is_known_for(container):
             continue
-        what = f"{change.resource} {change.requests_or_limits.removesuffix('s')} of container {change.container}"
+        request_or_limit = change.requests_or_limits.removesuffix("s")
+        what = f"{change.resource} {request_or_limit} of container {change.container}"
         if change.applies_to(container):
             yield f"admission raises the {what} to {change.in_pod}, as in pod {example.pod.name}"
         else:

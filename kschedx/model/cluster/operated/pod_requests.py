@@ -3,7 +3,7 @@
 Most kinds have a plain `resources` field. Spark and KubeVirt compute the amounts from other fields,
 such as `memory: 4g` or a number of cores. The module also finds the values that are invalid, or
 that the operator's webhook refuses. A `place` is the part of the resource that describes one set of
-equal pods, such as Spark's executors, and `place.rules` says how the operator reads it.
+equal pods, such as Spark's executors, and `place.pod_rules` says how the operator reads it.
 
 Upstream: pkg/virt-controller/services/renderresources.go of KubeVirt 1.9, and
 pkg/operator/ceph/cluster/osd/{osd,spec}.go of Rook 1.20.
@@ -75,7 +75,8 @@ def invalid_fields(place: ResourcePart) -> Iterator[ResourceField]:
         rules.max_multiplier_path,
         rules.device_path and f"{rules.device_path}.quantity",
     )
-    # What each field holds: a count, or an amount of a resource. `min_replicas_sources` may also have numbers.
+    # What each field holds: a count, or an amount of a resource. `min_replicas_sources` may also
+    # have numbers.
     contents = {path: "count" for path in count_paths if isinstance(path, str)}
     contents = {**contents, **rules.request_paths, rules.memory_overhead_path: MEMORY}
     for path, content in contents.items():

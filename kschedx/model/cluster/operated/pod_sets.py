@@ -5,12 +5,12 @@ An Elasticsearch with two node sets gives two `PodSet`s, each with a count, labe
 change. Its requests are a lower bound, as an operator may add more than is known: if these pods do
 not fit, the real ones do not either.
 
-A `place` is the part of the resource that describes one set, and `place.rules` says how the
+A `place` is the part of the resource that describes one set, and `place.pod_rules` says how the
 operator reads it. A "setting" is one aspect of the pods, such as "tolerations" or "replicas". Pod
 specs are plain dicts here, as in JSON.
 
-Most attributes of the rules, such as `max_replicas_path`, are paths of fields in the resource. A path is
-empty if the kind has no such field, and `place.value` then returns its default.
+Most attributes of the rules, such as `max_replicas_path`, are paths of fields in the resource. A
+path is empty if the kind has no such field, and `place.value` then returns its default.
 """
 
 import re
@@ -58,7 +58,7 @@ class PodSet(Record):
     inherited_parts: tuple[ResourcePart, ...]
     """The other places whose placement rules apply too, such as the Kafka of a KafkaNodePool."""
     top: ResourcePart
-    """The place with the image, the version and the default resources; usually `place` itself."""
+    """The place with the image, the version and the default resources; usually `resource_part`."""
     name_prefix: str
     """The pods' names without their number."""
     replicas: int
@@ -269,7 +269,8 @@ def pod_set(
     labels = {key: value.format(**names) for key, value in rules.labels.items()}
 
     # Find the other places from which this one inherits: the parent, unless the field
-    # `own_template_path` is set, or else a shared part, unless the flag `skip_shared_part_path` is set.
+    # `own_template_path` is set, or else a shared part, unless the flag `skip_shared_part_path` is
+    # set.
     parents = [ResourcePart(whole)] if whole is not None and whole.kind != resource.kind else []
     inherited = parents if place.value(rules.own_template_path) is None else []
     if rules.shared_part and not place.value(rules.skip_shared_part_path):

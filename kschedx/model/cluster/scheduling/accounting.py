@@ -408,7 +408,7 @@ def pod_requests(
 
     Set `use_status` for a pod on a node, to also count the amounts that the kubelet reports in its
     status. `default_requests` gives the amounts, in thousandths, to assume for missing container
-    requests. `pod_level` overrides `accounting.pod_level`.
+    requests. `pod_level` overrides `accounting.uses_pod_level_resources`.
     """
     use_status = use_status and accounting.resize_status and _status_may_differ(pod, accounting)
     if use_status:

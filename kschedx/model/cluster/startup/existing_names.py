@@ -217,7 +217,7 @@ def _known_objects(field: NamingField) -> Iterator[RequiredObject]:
             candidates.update(RequiredObject(kind, name, key) for key in ("", *keys))
 
     # Leave out the objects and keys that a simulated change has removed. `written` is None for an
-    # object that the change leaves alone, and its `keys` maps a removed key to False.
+    # object that the change leaves alone, and its `presence_by_key` maps a removed key to False.
     for candidate in candidates:
         written = cluster.written_config(candidate.kind, namespace, candidate.name)
         if written is None or (written.exists and written.presence_by_key.get(candidate.key, True)):

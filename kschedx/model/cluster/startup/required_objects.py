@@ -11,9 +11,9 @@ as missing, or a dump lacks it and no pod has ever started with it.
 The option `--read-keys` reads the names of the keys from the cluster. What it finds counts more
 than a Ready pod, which may have started before the object was deleted.
 
-In a snapshot, `rewritten` has the objects that the change writes or deletes, `config_data_keys` has what
-`--read-keys` found (None for a missing object), and `untyped_object` returns an object of a dump. A
-`RequiredObject` with an empty `key` stands for the whole object.
+In a snapshot, `written_configs` has the objects that the change writes or deletes,
+`config_data_keys` has what `--read-keys` found (None for a missing object), and `untyped_object`
+returns an object of a dump. A `RequiredObject` with an empty `key` stands for the whole object.
 """
 
 from collections.abc import Container, Iterator

@@ -101,7 +101,10 @@ class ReportedMessage(Record):
     source: Origin | None = None
     """The object and field that the message was read from."""
     event_reason: str = ""
-    """The reason of the event that `occurrence_count` counts, if `reason` is that of a container's status."""
+    """The reason of the event that `occurrence_count` counts.
+
+    It is set if `reason` is that of a container's status.
+    """
 
     @classmethod
     def of(cls, reason: str, message: str, source: Origin | None = None) -> Self:

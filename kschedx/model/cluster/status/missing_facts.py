@@ -4,10 +4,10 @@ Suppose that the user may not list ResourceQuotas. Then no quota rejects the pod
 although a real one might. The answer must say so instead of reporting success. Scheduler plugins
 report the unread kinds that they need themselves, and this module covers the other gaps.
 
-In this file, `snapshot.as_read` is the cluster before any simulated change, and `snapshot.unread`
-names the kinds that could not be read. `snapshot.read(kind)` is true if the objects of a kind are
-known. A kind can be neither, as in a dump that just has no such objects. A "clause" is a part of a
-sentence for the user.
+In this file, `snapshot.before_changes` is the cluster before any simulated change, and
+`snapshot.unreadable_kinds` names the kinds that could not be read. `snapshot.was_read(kind)` is
+true if the objects of a kind are known. A kind can be neither, as in a dump that just has no such
+objects. A "clause" is a part of a sentence for the user.
 """
 
 from collections.abc import Iterator

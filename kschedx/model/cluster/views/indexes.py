@@ -107,8 +107,8 @@ def _new_grouping(
     return Grouping(partial(groups_of, *args))
 
 
-# The next four functions are grouping functions for `ClusterView.group_nodes`. Each returns the keys of
-# the groups that a node belongs to, which may be none, one or several.
+# The next four functions are grouping functions for `ClusterView.group_nodes`. Each returns the
+# keys of the groups that a node belongs to, which may be none, one or several.
 
 
 def taints_and_labels(keys: tuple[str, ...], node: NodeView) -> tuple[Hashable]:

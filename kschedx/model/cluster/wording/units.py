@@ -1,8 +1,8 @@
 """Chooses one unit, such as Mi, for all amounts of a resource in an explanation.
 
 "It needs 2Gi, and 1946Mi are free" is hard to compare, so an answer says "2048Mi" and "1946Mi".
-`Unit.of` picks the unit for a set of amounts, and `Unit.format_number` formats each of them. Amounts are
-integers: millicores for cpu, and bytes or items for other resources.
+`Unit.of` picks the unit for a set of amounts, and `Unit.format_number` formats each of them.
+Amounts are integers: millicores for cpu, and bytes or items for other resources.
 """
 
 from collections.abc import Collection, Iterable

@@ -7,7 +7,7 @@ names and labels.
 
 A kind that `holds_one_revision` is a ReplicaSet, and one that `uses_replica_sets` is a Deployment
 or an Argo Rollout. `ROLLED_OUT` has the kinds that roll out a changed template, and
-`BY_TYPE[kind].custom` says whether a kind is a custom resource.
+`BY_TYPE[kind].is_custom` says whether a kind is a custom resource.
 Upstream: pkg/controller/deployment/util/deployment_util.go ListReplicaSets,
 pkg/controller/statefulset/stateful_set_utils.go getParentNameAndOrdinal (v1.35.4).
 Differences: a controller is recognized by its group, kind and name, its uid is ignored.

@@ -30,7 +30,7 @@ _OPERATOR_PART_RULES: Final = tuple(
 """The rules by which a pod's label names one part of an operator's resource.
 
 An example is Strimzi's KafkaNodePool, which users know better than the pod's direct owner, a
-StrimziPodSet. A rule applies if the direct owner's kind is in `rule.below`.
+StrimziPodSet. A rule applies if the direct owner's kind is in `rule.last_owner_kinds`.
 """
 
 

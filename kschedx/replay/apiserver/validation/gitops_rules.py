@@ -134,7 +134,8 @@ def _has_path_in_repository(source: Value) -> Iterator[RuleViolation]:
     path = source.get("path")
     if not path or source.get("chart"):  # the path of a chart from a registry is ignored
         return
-    # No `subject` is given, because a variable later in the path changes nothing about its start.
+    # No `judged_value` is given, because a variable later in the path changes nothing about its
+    # start.
     if path.startswith("/"):
         yield RuleViolation(("path",), "must not begin with /: it is relative to the repository")
     elif normpath(path).partition("/")[0] == "..":

@@ -4,8 +4,8 @@ An example is that each `volumeMount` must name a volume of the pod. Each public
 part of a manifest as plain JSON values, and yields the violations with paths relative to that part.
 `rule_table.py` attaches the functions to their types.
 
-A violation with `is_missing_field` depends on something that is missing, so it is ignored if the object
-is only partly known. A violation's third argument has the values that were judged.
+A violation with `is_missing_field` depends on something that is missing, so it is ignored if the
+object is only partly known. A violation's third argument has the values that were judged.
 """
 
 from collections.abc import Iterator

@@ -3,9 +3,9 @@
 `RULES` maps a type, such as "Container" or "apps/v1/Deployment", to the rules for its fields. For
 example, `Between("containerPort", 1, _MAX_PORT)` refuses the port 0. In a path, "*" is every item
 of a list or value of a map. `when="type=A|B"` limits a rule to those values of another field, and
-`since_minor` and `until_minor` limit it to minor versions of Kubernetes. In `when`, a leading "!" negates the
-condition, a path alone means that the field is set, and an empty value, as in "operator=|Equal",
-matches an unset field. `rules.py` defines the kinds of rules.
+`since_minor` and `until_minor` limit it to minor versions of Kubernetes. In `when`, a leading "!"
+negates the condition, a path alone means that the field is set, and an empty value, as in
+"operator=|Equal", matches an unset field. `rules.py` defines the kinds of rules.
 
 A real server has confirmed each row: see tests/replay/apiserver/test_slips.py. A rule that depends
 on a feature gate or on the server's options is left out, because a false refusal is worse than a

@@ -40,7 +40,10 @@ class RuleViolation(Record):
 
 
 class ValidationRule(Record, kw_only=True):
-    """The base class of all rules. A rule holds from Kubernetes 1.`since_minor` to 1.`until_minor`."""
+    """The base class of all rules.
+
+    A rule holds from Kubernetes 1.`since_minor` to 1.`until_minor`.
+    """
 
     when: str = ""
     """A condition on another field, without which the rule does not apply; empty for none.

@@ -258,8 +258,8 @@ def _shared_maxima_by_pool(all_members: list[GroupMembers]) -> dict[str, int | N
     return maxima
 
 
-# `ClusterView.group_nodes` indexes the nodes by a function that returns a node's keys. That is why this
-# function and several below return a tuple of one element.
+# `ClusterView.group_nodes` indexes the nodes by a function that returns a node's keys. That is why
+# this function and several below return a tuple of one element.
 def _membership_keys(groups: tuple[str, ...], view: NodeView) -> tuple[Hashable]:
     return (membership_key(view.node, groups),)
 

@@ -214,8 +214,8 @@ def _examples_before_simulation(group: NodeGroup) -> list[NodeView]:
 def _kind_if_ready(keys: tuple[str, ...], view: NodeView) -> list[Hashable]:
     """Return a key that is equal for nodes which give the same template, in a list of one.
 
-    The list is empty if the node is not Ready or is cordoned. `ClusterView.group_nodes` indexes nodes
-    by such lists. The key must cover everything that `templates_of` reads of a node.
+    The list is empty if the node is not Ready or is cordoned. `ClusterView.group_nodes` indexes
+    nodes by such lists. The key must cover everything that `templates_of` reads of a node.
     """
     node = view.node
     labels = tuple(map(view.labels.get, (ZONE, NODE_GROUP_LABEL, *keys)))

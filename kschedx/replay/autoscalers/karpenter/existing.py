@@ -163,7 +163,8 @@ class ExistingNode:
             if not meets_requirements(with_pod, volume_option):
                 continue
             with_volumes = intersect_requirements(with_pod, volume_option.values())
-            # `narrow_requirements` applies spread and affinity rules. It returns a refusal if one fails.
+            # `narrow_requirements` applies spread and affinity rules. It returns a refusal if one
+            # fails.
             narrowed = self._topology.narrow_requirements(
                 pod, self.taints, request.strict_requirements, with_volumes
             )

@@ -93,7 +93,8 @@ class Launches(Record, dict=True):
         # A NodeClaim is named "<NodePool>-<suffix>". Karpenter deletes it if its launch is refused.
         is_of_pool = claim_name.rpartition("-")[0] == pool_name
         claim_is_gone = is_of_pool and not self.snapshot.get(NodeClaim, claim_name)
-        # The pod's own launch must have been refused. A sold-out pool is reported by `sold_out_pools`.
+        # The pod's own launch must have been refused. A sold-out pool is reported by
+        # `sold_out_pools`.
         if not pool or not claim_is_gone or pool_name in self.sold_out_pools:
             return None
         refusals = self._ongoing_refusals(pool)

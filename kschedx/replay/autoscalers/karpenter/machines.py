@@ -2,8 +2,9 @@
 
 Karpenter can launch a node for some pods only if an instance type passes three checks: its labels
 match, it is large enough, and it has an available *offering*, that is, it can be bought in an
-allowed zone as an allowed capacity type (spot, on-demand or reserved). `InstanceTypeFilter.choose_instance_types`
-makes these checks. In the code, a `machine` is an instance type.
+allowed zone as an allowed capacity type (spot, on-demand or reserved).
+`InstanceTypeFilter.choose_instance_types` makes these checks. In the code, a `machine` is an
+instance type.
 
 Upstream: sigs.k8s.io/karpenter pkg/cloudprovider/types.go,
 pkg/controllers/provisioning/scheduling/nodeclaim.go filterInstanceTypesByRequirements (v1.15.0).
@@ -273,7 +274,8 @@ class InstanceTypeFilter:
     """Filters the instance types that Karpenter can choose from, and caches the matches.
 
     There can be hundreds of types, and they are filtered for every pod on every planned node. So
-    the set of types that passes each single check is cached, and `choose_instance_types` intersects such sets.
+    the set of types that passes each single check is cached, and `choose_instance_types` intersects
+    such sets.
     """
 
     def __init__(self, machines: Sequence[ParsedInstanceType]) -> None:

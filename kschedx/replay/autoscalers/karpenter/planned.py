@@ -1,7 +1,7 @@
 """A node that Karpenter plans to create, its reservations, and the Node that it becomes.
 
 In a *provisioning pass*, Karpenter packs the pending pods onto such planned nodes. A planned node
-has no fixed instance type or zone yet. It has a set of possible instance types (`machines`), and
+has no fixed instance type or zone yet. It has a set of possible `instance_types`, and
 `Requirements`: the values that each of its labels may still get. Each pod that is added can narrow
 both. The cheapest type that remains is launched.
 

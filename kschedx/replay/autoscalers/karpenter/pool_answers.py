@@ -2,7 +2,8 @@
 
 The input is a `Plan`: the result of replaying one provisioning pass. A NodePool in it has either
 *refused* this pod, as for a taint, or is *skipped* for all pods, as when it is not Ready. Each
-becomes a `GroupAnswer`, which is not `decided` if the real Karpenter may know more than kschedx.
+becomes a `GroupAnswer`, whose `is_decided` is false if the real Karpenter may know more than
+kschedx.
 
 An `Obstacle` is a limit or a failure that holds back a NodePool. It is blamed only if the NodePool
 would take the pod without it: raising a limit is no use if the pod is too large anyway.
@@ -183,7 +184,8 @@ class PoolAnswers(Record):
             # The cause may be that the node class has no subnet in any zone of the NodePool.
             zones = template_requirements(node_pool).get(ZONE)
             subnet_zones = tuple(sorted({subnet.zone for subnet in node_class.status.subnets}))
-            # With `excludes_values`, the values are forbidden zones, so the allowed ones are not known.
+            # With `excludes_values`, the values are forbidden zones, so the allowed ones are not
+            # known.
             allowed_zones = zones.values if zones and not zones.excludes_values else None
             if (
                 allowed_zones is not None

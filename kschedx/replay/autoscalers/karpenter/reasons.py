@@ -5,7 +5,7 @@ resources or had an offering, even if only the zone is wrong. So this module rep
 at a time to find the one that fails, such as "the pod needs 96 cpu, and the largest type has 64".
 
 The result is a `Reason`: a kind (`Why`) with values, which is put into words elsewhere. A
-`Template` is a NodePool with the instance types (`machines`) and DaemonSets that its nodes can
+`Template` is a NodePool with the `instance_types` and DaemonSets that its nodes can
 have.
 """
 

@@ -1,7 +1,7 @@
 """The NodePools as Karpenter prepares them before it places any pod.
 
 Each usable NodePool becomes a `Template` for new nodes: its label requirements, the instance types
-(`machines`) that meet them, and the DaemonSets that each type would run. A NodePool for which no
+that meet them, and the DaemonSets that each type would run. A NodePool for which no
 instance type is left is skipped, for example because it allows only a zone without any offering.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/scheduler.go NewScheduler

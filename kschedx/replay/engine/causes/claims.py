@@ -1,7 +1,7 @@
 """Causes related to a pod's PersistentVolumeClaims, their volumes and their StorageClasses.
 
 Each class is one reason why the scheduler's volume plugins reject a pod, such as a claim that does
-not exist. `sentence` words the reason in full, `short_label` is its short label in a table of nodes,
+not exist. `sentence` words the reason in full, `short_label` labels it in a table of nodes,
 and `detail` is shown below that label. `Cause` in cause.py documents these methods.
 """
 

@@ -1,7 +1,7 @@
 """Causes related to other pods: pod affinity, pod anti-affinity and topology spread.
 
 Each class is one reason why the plugin InterPodAffinity or PodTopologySpread rejects a node for a
-pod. `sentence` words the reason in full, and `short_label` is its short label in a table of nodes. A
+pod. `sentence` words the reason in full, and `short_label` labels it in a table of nodes. A
 cause sets `default_outcome` to UNSCHEDULABLE if evicting other pods could help.
 """
 

@@ -1,7 +1,7 @@
 """Causes that restrict the nodes on which a pod may run: node names, labels and taints.
 
 Each class is one reason why the scheduler rejects a node for a pod, whatever else runs there.
-`sentence` words the reason in full, `short_label` is its short label in a table of nodes, and `detail`
+`sentence` words the reason in full, `short_label` labels it in a table of nodes, and `detail`
 is shown below that label. `Cause` in cause.py documents these methods.
 """
 

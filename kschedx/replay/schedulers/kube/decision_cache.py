@@ -486,5 +486,5 @@ def _is_unique_per_node(cluster: ClusterView, label: str) -> bool:
 
 
 def _group_by_label_value(label: str, node: NodeView) -> tuple[str | None]:
-    """Return the node's one group for `ClusterView.group_nodes`: its value of the label, or None."""
+    """Return the node's one group for `ClusterView.group_nodes`: the label's value, or None."""
     return (node.labels.get(label),)

@@ -7,7 +7,8 @@ tell, and any greater outcome is a rejection. Preemption uses the same methods f
 in which pods are taken off a node to see whether the pod then fits.
 
 Two attributes come from the base class `Rules`. `not_checked` holds the NOT_CHECKED verdicts that
-apply to every node. `prefilter_node_names` is None unless a PreFilter has limited the pod to certain nodes.
+apply to every node. `prefilter_node_names` is None unless a PreFilter has limited the pod to
+certain nodes.
 
 Upstream: pkg/scheduler/framework/runtime/framework.go (v1.35.4), RunFilterPluginsWithNominatedPods;
 pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode.

@@ -44,7 +44,8 @@ def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
     )
     if task is None or session.pre_predicate_rejection(task) is not None:
         return  # no pod waits, or it is rejected on all nodes whatever is evicted
-    # `why_cannot_reclaim` returns why the queue may not evict the pods of other queues, if it may not.
+    # `why_cannot_reclaim` returns why the queue may not evict the pods of other queues, if it may
+    # not.
     may_reclaim = session.why_cannot_reclaim(session.queues[job.queue], task) is None
     for node in session.nodes.values():
         if is_unresolvable(session.predicate_rejections(task, node)):

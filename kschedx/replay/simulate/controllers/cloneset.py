@@ -4,7 +4,8 @@ A CloneSet is like a Deployment without ReplicaSets. It can update a pod in plac
 pods (the `partition`) at the old revision. Each sync first works out a `CloneSetPlan`, and then
 creates, deletes or updates pods. An old pod that cannot be updated in place becomes *condemned*: a
 later sync deletes it when the limits allow that, and another creates its replacement.
-In `Revisions`, `update` is the newest revision, and `current_revision` the one that old pods have.
+In `Revisions`, `update_revision` is the newest revision, and `current_revision` the one that old
+pods have.
 
 Upstream: openkruise/kruise pkg/controller/cloneset/sync (1.9).
 Differences: the gates CloneSetPartitionRollback and PreparingUpdateAsUpdate are off, as they are by

@@ -108,7 +108,7 @@ class Controller(ABC, Generic[W]):
         """Return what the controller waits for in the snapshot, such as a hook; None if nothing.
 
         Only something outside the simulation, such as another program, can end such a wait. The
-        simulation assumes that it ends at once, unless `World.keeps_waiting` is set.
+        simulation assumes that it ends at once, unless `World.outside_waits_never_end` is set.
         """
         return None
 

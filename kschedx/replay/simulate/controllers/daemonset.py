@@ -5,9 +5,9 @@ room for the new pod. `DaemonSetController`, at the end of the file, is the entr
 takes several syncs for each node, and a cluster may have thousands of nodes. So `_IncrementalSync`,
 which does the work, examines only the nodes on which something has changed.
 
-In `Revisions`, `update` is the newest revision, and `current_revision` the one from before the update.
-`item.replaces_pods` is false for the strategy OnDelete. A `terminal` pod has finished, a
-`terminating` one is being deleted, and an `active` one is neither.
+In `Revisions`, `update_revision` is the newest revision, and `current_revision` the one from before
+the update. `item.replaces_pods` is false for the strategy OnDelete. A `terminal` pod has finished,
+a `terminating` one is being deleted, and an `active` one is neither.
 
 Upstream: pkg/controller/daemon/{daemon_controller,update}.go, util/daemonset_util.go (v1.35.4).
 Differences: failed pods are replaced without the exponential back-off.

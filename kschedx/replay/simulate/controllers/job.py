@@ -2,7 +2,8 @@
 
 It helps to answer whether a drain or another change makes a running Job fail. For example, the
 eviction of its pod ends a Job with `backoffLimit: 0`. The controller then puts the reason into its
-field `failure_reason`. If the outcome depends on something unknown, it reports the Job as not checked.
+field `failure_reason`. If the outcome depends on something unknown, it reports the Job as not
+checked.
 
 Upstream: pkg/controller/job/job_controller.go syncJob, manageJob; pod_failure_policy.go (v1.35.4).
 Differences: no pod completes, and a lost one is replaced without a delay. Failures are not counted

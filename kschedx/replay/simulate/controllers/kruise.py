@@ -2,8 +2,8 @@
 
 A lifecycle hook makes a pod wait for some other controller before it becomes available, is updated
 or is deleted. A label of the pod shows its lifecycle state, such as PreparingDelete. That other
-controller is not simulated, so hooks pass at once by default. With `World.keeps_waiting`, a pod
-that already waits in the snapshot (the cluster as it was read) goes on waiting and counts as
+controller is not simulated, so hooks pass at once by default. With `World.outside_waits_never_end`,
+a pod that already waits in the snapshot (the cluster as it was read) goes on waiting and counts as
 unavailable. The rollout is "held" if that stops it.
 
 Upstream: openkruise/kruise pkg/util/lifecycle, pkg/util/inplaceupdate/inplace_update.go, and

@@ -6,8 +6,8 @@ replaces the replicas first and the primary last. ECK, the operator of Elasticse
 *tiers* available, such as the hot data nodes. The simulated controllers call `next_deletions` in
 each sync of a rollout.
 
-A *guard* is a safety check of the operator, which `rules.guards_off` may switch off. The *budget*
-is `rules.max_unavailable`, the number of pods that may be down at once.
+A *guard* is a safety check of the operator, which `rules.disabled_guards` may switch off. The
+*budget* is `rules.max_unavailable`, the number of pods that may be down at once.
 """
 
 from __future__ import annotations

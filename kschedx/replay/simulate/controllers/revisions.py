@@ -30,7 +30,7 @@ class Revisions(Record):
     """A StatefulSet's or DaemonSet's revisions, by name."""
 
     current_revision: str
-    """The revision that the pods had before the rollout that is under way; else `update`."""
+    """The revision that the pods had before the rollout under way; else `update_revision`."""
     update_revision: str
     """The newest revision, to which a rollout updates the pods."""
     templates: dict[str, PodTemplate] = field(default_factory=dict)

@@ -4,7 +4,7 @@ It helps to predict whether a rollout or a drain gets stuck, for example because
 `db-2` finds no node. Each sync is one `StatefulSetSync`, which acts on the `World`, the state of
 the simulation. A pod's *index* is its ordinal minus `spec.ordinals.start`. As in Kubernetes, a pod
 is *condemned* if its ordinal is outside the range that the StatefulSet wants. In `Revisions`,
-`update` is the newest revision, and `current` the one from before the update.
+`update_revision` is the newest revision, and `current_revision` the one from before the update.
 
 Upstream: pkg/controller/statefulset/stateful_set_control.go, stateful_set_utils.go (v1.30.14 to
 v1.38.0-rc.0).

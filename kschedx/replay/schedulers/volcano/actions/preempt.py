@@ -7,8 +7,9 @@ default, the highest-scoring node on which evictions help is taken. With
 enableTopologyAwarePreemption, the action instead compares dry runs on several nodes, like
 kube-scheduler.
 
-The session's `why_not_allocatable` (for the task's queue), `pre_predicate_rejection` (for all nodes at once) and
-`predicate_rejections` (for one node) return the reasons against a task. None or () means that there are none.
+The session's `why_not_allocatable` (for the task's queue), `pre_predicate_rejection` (for all nodes
+at once) and `predicate_rejections` (for one node) return the reasons against a task. None or ()
+means that there are none.
 
 Upstream: pkg/scheduler/actions/preempt/preempt.go, with topologyAwarePreempt (v1.15).
 Differences: network topologies and sub-jobs are not modelled. The dry runs begin at the first node;

@@ -6,8 +6,8 @@ applies the result. It also handles the progress deadline, `restartAt` and `work
 ReplicaSet is named by the hash of its template, and the *stable* one runs the last version that was
 fully rolled out. A Rollout is *under test* if the simulation is about a change that affects it.
 
-In an `UpdateState`, `stable` and `current` are the hashes of the stable and the newest ReplicaSet.
-An update `is_promoted` once the new ReplicaSet has become the stable one.
+In an `UpdateState`, `stable_hash` and `current_hash` are the hashes of the stable and the newest
+ReplicaSet. An update `is_promoted` once the new ReplicaSet has become the stable one.
 
 Upstream: argo-rollouts rollout/{controller,sync,restart}.go, utils/conditions (v1.10.2).
 Differences: a person promotes at once. A Rollout that is not under test stays in its pause.

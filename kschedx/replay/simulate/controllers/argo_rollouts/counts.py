@@ -6,9 +6,10 @@ and 8 stable pods. A *routed* canary leaves the split to a router, and keeps all
 `dynamicStableScale` is set. The argument `observed` is always the Rollout with the pod counts of
 its ReplicaSets at the start of one sync.
 
-In `observed`, `new` is the ReplicaSet with the Rollout's template, `stable` the one that was last
-fully rolled out (None if there is none), and `older_replica_sets` are all others. The update `is_promoted` once
-`new` is the stable one. `step` is the present step, or None after the last.
+In `observed`, `new_replica_set` is the ReplicaSet with the Rollout's template, `stable_replica_set`
+the one that was last fully rolled out (None if there is none), and `older_replica_sets` are all
+others. The update `is_promoted` once `new_replica_set` is the stable one. `step` is the present
+step, or None after the last.
 
 Upstream: argo-rollouts utils/replicaset/canary.go, rollout/{trafficrouting,service}.go (v1.10.2).
 Differences: the router applies a weight at once, and experiments get no traffic.

@@ -5,9 +5,10 @@ ReplicaSets to scale, and the next state of the update, but changes no cluster i
 ReplicaSet has the Rollout's template, and the *stable* one runs the last version that was fully
 rolled out. `peak_pods` repeats such syncs to tell how much room an update needs.
 
-The update `is_promoted` once the new ReplicaSet is the stable one, and `older_replica_sets` are all other
-ReplicaSets. In the state, `active_service_hash` is the hash of the ReplicaSet that the active Service
-selects, or "" if there is none yet. `promote_full` means that a person has skipped all steps.
+The update `is_promoted` once the new ReplicaSet is the stable one, and `older_replica_sets` are all
+other ReplicaSets. In the state, `active_service_hash` is the hash of the ReplicaSet that the active
+Service selects, or "" if there is none yet. `promote_full` means that a person has skipped all
+steps.
 
 Upstream: argo-rollouts rollout/{canary,bluegreen,replicaset,pause,sync}.go (v1.10.2).
 Differences: analyses, experiments and step plugins succeed at once.
