@@ -40,7 +40,7 @@ def commands_of(report):
     rows = [*parts_of(report, Row), *(row for fix in parts_of(report, Fix) for row in fix.rows)]
     commands = [line for row in rows if row.label in (Label.RUN, Label.CHECK) for line in row.lines]
     for step in parts_of(report, Step):
-        commands += step.command, step.combined_command, step.prerequisite, step.confirm
+        commands += step.command, step.combined_command, step.prerequisite, step.confirm_command
     return commands
 
 

@@ -145,7 +145,9 @@ def with_and_with_one_fewer(edits, cluster):
         [replace(edit, count=edit.count - (edit is fewer)) for edit in edits] for fewer in edits
     ]
     return [
-        cluster.with_objects([item for edit in each for item in edit.objects(edit.names, cluster)])
+        cluster.with_objects(
+            [item for edit in each for item in edit.new_node_objects(edit.node_names, cluster)]
+        )
         for each in variants
     ]
 

@@ -54,7 +54,9 @@ class Witness:
             self.shown.append((fix.with_trial(outcome=outcome), words))
 
         def of_pod(outcomes, edits, pod, _wanted=None):
-            self.simulators.setdefault(key(edits), partial(outcomes.simulate, pod=pod))
+            self.simulators.setdefault(
+                key(edits), partial(outcomes.outcome_without_work_limit, pod=pod)
+            )
 
         def of_change(goal, option):
             def outcome(edits):
@@ -76,8 +78,8 @@ class Witness:
 
         with (
             noting(advice, "_describe_edits", worded),
-            noting(OutcomeSimulator, "of", of_pod),
-            noting(GoalSearch, "tested", of_change),
+            noting(OutcomeSimulator, "outcome_of", of_pod),
+            noting(GoalSearch, "simulate_fix", of_change),
             noting(RefusalSolver, "_tested", of_refusal),
             noting(GroupSolver, "_session_with", of_gang),
             noting(AdmissionSolver, "_try", of_kueue),

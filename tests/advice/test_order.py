@@ -106,7 +106,7 @@ def test_cut(fixes, shown, details):
     ("kind", "known", "expected"),
     [
         (Kind.LOSE_DATA, [], True),
-        (Kind.NEW_POOL, [RELAX, RELAX, replace(RELAX, stated_kind=Kind.PRIORITY)], True),
+        (Kind.NEW_POOL, [RELAX, RELAX, replace(RELAX, remedy_kind_override=Kind.PRIORITY)], True),
         (Kind.GROW_POOL, [QUOTA, UNCORDON], False),
         (Kind.RELAX_RULE, [QUOTA, UNCORDON, POOL], True),
         (Kind.PRIORITY, [QUOTA, UNCORDON, RELAX], False),

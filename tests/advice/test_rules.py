@@ -57,8 +57,8 @@ def taken_by(pod):
     return replace(PLAIN, culprit=Culprit((), displacement=suspect(ChangeCode.PLACE_TAKEN, pod)))
 
 
-OWN = blaming(ChangeCode.TEMPLATE_CHANGED, is_own=True, revision=object())
-GROWN = blaming(ChangeCode.SCALED_UP, TAKER, replicas=1)
+OWN = blaming(ChangeCode.TEMPLATE_CHANGED, is_own_workload=True, earlier_revision=object())
+GROWN = blaming(ChangeCode.SCALED_UP, TAKER, earlier_replicas=1)
 SURGE = replace(PLAIN, waits_for_old_pods=True)
 
 POOL = option(Kind.GROW_POOL)

@@ -138,7 +138,7 @@ def rest(world: OneNode, owner: Owner) -> Raw:
         for term in affinity.pod_anti_affinity.required
     }
     healthy = (
-        state.stable == state.current
+        state.stable_hash == state.current_hash
         and not controller.timed_out
         and available[version(item)] >= item.replicas
         and all(live.ready for live in world.store.pods.values())
@@ -146,7 +146,7 @@ def rest(world: OneNode, owner: Owner) -> Raw:
     outcome = "completes" if healthy else "stuck"
     return {
         "outcome": "aborted" if state.abort else outcome if state.paused_at is None else "held",
-        **({"step": state.step} if item.canary.steps else {}),
+        **({"step": state.step_index} if item.canary.steps else {}),
         "scales": world.scales,
         "peak": world.peak,
         "replicas": {name: len(members) for name, members in pods.items()},

@@ -40,7 +40,8 @@ TEXTS: dict[str, tuple[str, FitErrorText | None]] = {
         FitErrorText(
             1,
             node_count_by_reason={"Insufficient cpu": 1},
-            preemption_text="preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling",
+            preemption_text="preemption: 0/1 nodes are available: "
+            "1 Preemption is not helpful for scheduling",
         ),
     ),
     "rejected before nodes": (
@@ -133,19 +134,24 @@ COMPARED: dict[str, tuple[tuple[PodCondition, ...], Attempt, AgreementStatus, st
     ),
     "fits now": (
         (unscheduled(CPU),),
-        attempt(winners=("n1",), traces={"n1": NodeTrace("n1")}),
+        attempt(best_nodes=("n1",), traces={"n1": NodeTrace("n1")}),
         AgreementStatus.DIFFERS,
         "recorded as fitting no node, replayed as fitting n1",
     ),
     "gated": (
         (unscheduled("Scheduling is blocked", "SchedulingGated"),),
-        attempt("waiting", held=HELD),
+        attempt("waiting", pre_enqueue_rejection=HELD),
         AgreementStatus.AGREES,
         "",
     ),
     "another scheduler's": (
         (unscheduled(CPU),),
-        attempt("", held=PluginResult("", (SchedulerNotServed("mine", ("default-scheduler",)),))),
+        attempt(
+            "",
+            pre_enqueue_rejection=PluginResult(
+                "", (SchedulerNotServed("mine", ("default-scheduler",)),)
+            ),
+        ),
         AgreementStatus.NOT_COMPARABLE,
         "the message is from another scheduler",
     ),
@@ -157,7 +163,7 @@ COMPARED: dict[str, tuple[tuple[PodCondition, ...], Attempt, AgreementStatus, st
     ),
     "tried before": (
         (unscheduled(CPU),),
-        attempt("waiting", held=HELD),
+        attempt("waiting", pre_enqueue_rejection=HELD),
         AgreementStatus.DIFFERS,
         "recorded as tried, replayed as not tried",
     ),

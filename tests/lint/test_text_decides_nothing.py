@@ -19,9 +19,19 @@ import pytest
 PACKAGE = Path(__file__).parents[2] / "kschedx"
 DECIDING_LAYERS = ("advice", "answers", "changes", "diagnosis", "findings")
 
-OWN_WORDS = {"clause", "headline", "shared_reason", "part_of", "prediction"}
+OWN_WORDS = {"clause", "headline", "shared_reason", "namespace_deletion_clause", "prediction"}
 """The attributes and variables that hold kschedx's words, whichever object has them."""
-TEXT_FIELDS = {"message", "cause", "label", "text", "note", "reason", "outlook", "action"}
+TEXT_FIELDS = {
+    "message",
+    "cause",
+    "label",
+    "text",
+    "note",
+    "effect_note",
+    "reason",
+    "outlook",
+    "action",
+}
 """The attributes that hold kschedx's words if their object is named like one of `WRITERS`."""
 WRITERS = re.compile(
     r"(^|_)(risk|doubt|issue|origin|finding|f|row|summary|lead|statement|obstacle|fix|worst"

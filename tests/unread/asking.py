@@ -10,7 +10,7 @@ from tests.input.live.listing_server import ListingServer
 
 
 def kind_of(item):
-    return kinds.remedy_kind_of(item["apiVersion"], item["kind"])
+    return kinds.kind_of(item["apiVersion"], item["kind"])
 
 
 def commands_for(change):

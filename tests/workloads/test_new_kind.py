@@ -40,7 +40,7 @@ def package_with_toy(folder, *, controller):
     package = Path(shutil.copytree(Path(kschedx.__file__).parent, folder / "kschedx"))
     shutil.copy(TOY / "toyset_type.py", package / "model/api/workloads/toyset.py")
     import_type = "from kschedx.model.api.workloads.toyset import ToySet"
-    row = 'Kind(ToySet, ("apps.example.com",), "toysets", custom=True)'
+    row = 'Kind(ToySet, ("apps.example.com",), "toysets", is_custom=True)'
     add_to_table(package / "model/snapshot/kinds.py", "Kind(Job,", import_type, row)
     if controller:
         shutil.copy(TOY / "toyset_controller.py", package / "replay/simulate/controllers/toyset.py")

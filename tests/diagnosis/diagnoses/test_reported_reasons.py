@@ -134,7 +134,9 @@ def test_answer_says_only_what_applies(objects: Sequence[Object], said: str, uns
 
 
 def test_reader_is_sent_to_events_that_were_not_read() -> None:
-    assert "Read the pod's events." in told(*untried("09:50"), unread=frozenset({"Event"}))
+    assert "Read the pod's events." in told(
+        *untried("09:50"), unreadable_kinds=frozenset({"Event"})
+    )
 
 
 def test_funnel_counts_the_scarcest_resource() -> None:

@@ -84,7 +84,7 @@ def test_pod_that_fits_gets_the_expected_diagnosis(objects: list[Object], code: 
 
 
 def test_group_that_was_not_read_is_not_called_missing() -> None:
-    found = explained(pod(spec=IN_GROUP), unread=frozenset({"KubePodGroup"}))
+    found = explained(pod(spec=IN_GROUP), unreadable_kinds=frozenset({"KubePodGroup"}))
 
     assert found.diagnosis.code == "gang-not-checked"
     assert "PodGroup train was not read" in parts_of(found)["Unsure"]

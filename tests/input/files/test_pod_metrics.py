@@ -63,7 +63,12 @@ def test_use_is_read_and_changes_nothing_else(name):
 
     assert figures(both) == expected
     assert (
-        replace(both, objects=plain.objects, sources=plain.sources, read_in=plain.namespaces_read)
+        replace(
+            both,
+            objects=plain.objects,
+            sources=plain.sources,
+            namespaces_read=plain.namespaces_read,
+        )
         == plain
     )
 

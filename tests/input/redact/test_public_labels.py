@@ -116,7 +116,8 @@ NOT_KEPT = {
     "ToolOption.key": "annotations of manifests, or options that a snapshot stores by their codes",
     "KEDA": "an annotation that a fix sets, and that kschedx does not read",
     "ADDRESS_LIMITED_LABELS": "prefixes, after which a user's own words may follow",
-    "Provider.unknown_labels": "prefixes",
+    "Provider.unknown_label_prefixes": "prefixes",
+    "ZoneRule.label_key_path": "the path of a field",
     "MACHINE_LABELS[]": "texts for messages",
     "PodRules.labels": (
         "for the pods that `check` derives; the test of sets has those that are read"

@@ -254,6 +254,6 @@ def has_field(schema, steps):
         return True
     step, *rest = steps
     if step == "*":
-        children = [schema.item] if schema.is_list else schema.fields.values()
+        children = [schema.item_schema] if schema.is_list else schema.fields.values()
         return any(has_field(child, rest) for child in children)
-    return step in schema.fields and has_field(schema.of(step), rest)
+    return step in schema.fields and has_field(schema.field_schema(step), rest)

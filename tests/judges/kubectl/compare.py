@@ -48,7 +48,7 @@ def _snapshot(recording, numbers, setup):
     items = [recording["objects"][number] for number in numbers]
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": items}).encode()
     return apply_server_defaults(
-        read_files([Document("cluster", text)], complete=True), setup.server
+        read_files([Document("cluster", text)], complete=True), setup.server_release
     )
 
 
@@ -90,5 +90,6 @@ def _really_rolling(before, real):
     return [
         key
         for key, old, new in _pairs(before, real)
-        if before.original(old)["spec"]["template"] != real.original(new)["spec"]["template"]
+        if before.original_document(old)["spec"]["template"]
+        != real.original_document(new)["spec"]["template"]
     ]

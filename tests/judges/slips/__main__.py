@@ -57,7 +57,7 @@ def record(file, *servers):
 def judge(file):
     recorded, has_failed = compare.load(Path(file)), False
     for minor in recorded["releases"]:
-        false, missed, refused = compare.compute_changes(recorded, minor)
+        false, missed, refused = compare.compare(recorded, minor)
         print(*(f"1.{minor} false refusal: {name}: {why}" for name, why in false.items()), sep="\n")
         print(*(f"1.{minor} missed: {name}" for name in missed), sep="\n")
         print(

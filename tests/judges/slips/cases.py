@@ -30,7 +30,7 @@ def _places(value, schema, path=()):
     """Yield the path of each value below, with the value and its schema."""
     if isinstance(value, dict | list):
         for step, part in value.items() if isinstance(value, dict) else enumerate(value):
-            inner = schema.item if schema.is_list else schema.of(step)
+            inner = schema.item_schema if schema.is_list else schema.field_schema(step)
             yield (*path, step), part, inner
             yield from _places(part, inner, (*path, step))
 

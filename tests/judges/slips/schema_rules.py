@@ -41,13 +41,13 @@ def _fields(stated, schema, schemas, path=()):
     """Yield each field below a type: its path, parent, name, and the descriptions of both."""
     stated = _resolved(stated, schemas)
     if schema.is_list:
-        yield from _fields(stated["items"], schema.item, schemas, (*path, "*"))
+        yield from _fields(stated["items"], schema.item_schema, schemas, (*path, "*"))
     for name, part in stated.get("properties", {}).items() if schema.fields else ():
         if name not in ("metadata", "status") or path:
             yield path, schema, name, stated, _resolved(part, schemas)
         is_followed = name not in ("metadata", "status", "ephemeralContainers", "initContainers")
         if is_followed and (schema.type, name) not in NOT_VALIDATED:
-            yield from _fields(part, schema.of(name), schemas, (*path, name))
+            yield from _fields(part, schema.field_schema(name), schemas, (*path, name))
 
 
 def _resolved(stated, schemas):
@@ -74,9 +74,9 @@ def _rules_of_kind(api, head):
             return _causes(api, _alone(head, (*path, *below), value))
 
         words = field.get("enum") or field.get("items", {}).get("enum")
-        below = ("*",) if schema.of(name).is_list else ()
+        below = ("*",) if schema.field_schema(name).is_list else ()
         if name in parent.get("required", ()):
-            kind = schema.of(name).item if below else schema.of(name)
+            kind = schema.field_schema(name).item_schema if below else schema.field_schema(name)
             valid = next(filter(None, words)) if words else _PLAUSIBLE.get(kind.type, {})
             absent, place = causes(None), ".".join((*path, name)).replace(".*", "[0]")
             is_named = any(each.startswith(place) for each, _ in absent)

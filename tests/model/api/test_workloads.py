@@ -77,13 +77,13 @@ def test_deployment_has_the_expected_surge_and_unavailable_limits(
     strategy = {"type": "RollingUpdate", "rollingUpdate": rolling}
     item = made(Deployment, replicas=replicas, strategy=strategy)
 
-    assert item.limits == RolloutLimits(surge, unavailable)
+    assert item.rollout_limits == RolloutLimits(surge, unavailable)
 
 
 def test_recreate_strategy_has_zero_surge_and_unavailable() -> None:
     item = made(Deployment, replicas=8, strategy={"type": "Recreate"})
 
-    assert item.limits == RolloutLimits(0, 0)
+    assert item.rollout_limits == RolloutLimits(0, 0)
 
 
 @pytest.mark.parametrize(
@@ -103,7 +103,7 @@ def test_daemon_set_has_the_expected_surge_and_unavailable_limits(
 ) -> None:
     item = made(DaemonSet, updateStrategy={"type": "RollingUpdate", "rollingUpdate": rolling})
 
-    assert item.limits(3) == RolloutLimits(surge, unavailable)
+    assert item.rollout_limits(3) == RolloutLimits(surge, unavailable)
 
 
 @pytest.mark.parametrize(

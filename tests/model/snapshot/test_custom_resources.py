@@ -85,6 +85,10 @@ def test_a_snapshot_saved_before_a_kind_was_known_has_not_read_it(tmp_path):
     def saved_again(snapshot):
         return _read(tmp_path, b"".join(encode_snapshot(trim_snapshot(snapshot))).decode())
 
-    assert (old.read(clusters), old.read(Queue), old.unread) == (False, True, frozenset())
-    assert not saved_again(old).read(clusters)
-    assert saved_again(replace(old, not_asked=frozenset())).read(clusters)
+    assert (old.was_read(clusters), old.was_read(Queue), old.unreadable_kinds) == (
+        False,
+        True,
+        frozenset(),
+    )
+    assert not saved_again(old).was_read(clusters)
+    assert saved_again(replace(old, unrequested_kinds=frozenset())).was_read(clusters)

@@ -55,7 +55,7 @@ SERVED: dict[tuple[str, str], type[Object] | None] = {
 def test_kind_is_identified_by_its_api_group(
     names: tuple[str, str], expected: type[Object] | None
 ) -> None:
-    served = kinds.remedy_kind_of(*names)
+    served = kinds.kind_of(*names)
 
     assert (served and served.type) == expected
 

@@ -24,7 +24,7 @@ from tests.replay.simulate.clusters import (
 def rollout() -> RolloutReport:
     snapshot = cluster(node("n1"), daemon_set("web", "2", "n1"))
     steps = [with_restart_annotation(workload(snapshot, "web"))]
-    return simulate_upgrade(snapshot, steps, choice(), options(fixes=False))
+    return simulate_upgrade(snapshot, steps, choice(), options(with_fixes=False))
 
 
 @pytest.mark.parametrize(

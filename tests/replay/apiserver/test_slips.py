@@ -31,7 +31,7 @@ def test_every_slip_is_recorded_for_every_release(recorded):
 
 @pytest.mark.parametrize("minor", [OLDEST_MINOR, 32, 33, 34, 35, NEWEST_MINOR])
 def test_no_slip_is_falsely_refused_and_few_are_missed(recorded, minor):
-    false, missed, refused = compare.compute_changes(recorded, minor)
+    false, missed, refused = compare.compare(recorded, minor)
 
     assert false == {}
     assert len(missed) <= MOST_MISSED * len(refused)

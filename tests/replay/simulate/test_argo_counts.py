@@ -19,7 +19,7 @@ def moment_of(strategy, replicas, new, stable, older=0, **state):
     sizes = {"older": (older, older), "old": stable, "new": new}
     sets = tuple(ReplicaSetCounts(name, *size, size[0]) for name, size in sizes.items())
     return ObservedRollout(
-        item, UpdateState(**{"stable": "old", "current": "new", **state}), sets, sets[-1]
+        item, UpdateState(**{"stable_hash": "old", "current_hash": "new", **state}), sets, sets[-1]
     )
 
 
@@ -142,10 +142,10 @@ def test_target_of_a_weight_has_upstreams_figures(replicas, surge, figures):
     ("state", "expected"),
     [
         ({}, 10),
-        ({"active_service": "new"}, 10),
-        ({"active_service": "old", "past_preview": True}, 10),
-        ({"active_service": "old"}, 1),
-        ({"active_service": "old", "promote_full": True}, 10),
+        ({"active_service_hash": "new"}, 10),
+        ({"active_service_hash": "old", "past_preview": True}, 10),
+        ({"active_service_hash": "old"}, 1),
+        ({"active_service_hash": "old", "promote_full": True}, 10),
     ],
 )
 def test_preview_has_upstreams_figures(state, expected):

@@ -33,7 +33,13 @@ CLUSTERS = {
     **{name: asked[-1] for name, asked in QUESTIONS.items() if asked[0] == "simulate-upgrade"},
     **{name: str(FIXTURES / "cases" / name / "cluster.yaml") for name in UPGRADE_CASES},
 }
-LEAN = {"order": "worst", "new_pods": False, "undo": False, "fixes": False, "policies": False}
+LEAN = {
+    "event_order": "worst",
+    "tests_arriving_pods": False,
+    "simulates_rollback": False,
+    "with_fixes": False,
+    "policies": False,
+}
 
 
 def blamed(run):

@@ -47,7 +47,7 @@ def lines_for_fixes(path, monkeypatch):
         return tested(outcomes, fix, pod, *more)
 
     def record_of_remedy(search, fix):
-        return record(search.outcomes, fix, search.pod)
+        return record(search.outcome_simulator, fix, search.pod)
 
     with monkeypatch.context() as patch:
         patch.setattr(PodRemedySearch, "simulate_fix", record_of_remedy)
@@ -60,7 +60,10 @@ def lines_for_fixes(path, monkeypatch):
         CPU, scheduler_amount(CPU, container.resources.requests[CPU]), 10, container.name
     )
     fixes[(lower.code,)] = outcomes, (lower,), pod  # it starts a rollout
-    return {codes: count_lines(each.simulate, *rest) for codes, (each, *rest) in fixes.items()}
+    return {
+        codes: count_lines(each.outcome_without_work_limit, *rest)
+        for codes, (each, *rest) in fixes.items()
+    }
 
 
 def count_lines(function, *arguments):

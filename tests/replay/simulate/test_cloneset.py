@@ -214,7 +214,11 @@ def test_number_of_updates_has_upstreams_figures(numbers, pods, expected):
 def test_percentages_are_rounded_as_upstream_does(numbers, expected):
     item = sized(*numbers)
 
-    assert (item.limits.max_surge, item.limits.max_unavailable, item.partition) == expected
+    assert (
+        item.rollout_limits.max_surge,
+        item.rollout_limits.max_unavailable,
+        item.partition,
+    ) == expected
 
 
 def test_surge_pod_is_ready_before_an_old_pod_goes():
@@ -250,7 +254,7 @@ def test_pending_pod_that_a_scale_in_deletes_is_not_the_first_thing_to_solve():
 
     report = upgrade(cluster(NODES, item, pods), "cloneset/web", replicas=2)
 
-    assert report.outcome.finding
+    assert report.outcome.is_problem
     assert not report.already_pending_pod
 
 

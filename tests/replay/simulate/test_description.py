@@ -63,7 +63,7 @@ def test_undoing_a_daemon_set_needs_no_deletion_by_hand() -> None:
         snapshot,
         [with_restart_annotation(workload(snapshot, "web"))],
         choice(),
-        options(fixes=False),
+        options(with_fixes=False),
     )
 
     assert report.worst.undo is not None
@@ -80,7 +80,9 @@ def test_every_pending_pod_is_reported_once_even_without_uids() -> None:
         raw["metadata"]["uid"] = ""
     snapshot = cluster(node("n1"), pod("full", "2", on="n1"), stateful_set("db", "1", "n1"), web)
 
-    run = describe(rolled(snapshot, also=(with_restart_annotation(workload(snapshot, "db")),)))
+    run = describe(
+        rolled(snapshot, other_workloads=(with_restart_annotation(workload(snapshot, "db")),))
+    )
 
     pending = [entry.pod for entry in run.timeline if entry.event == "unschedulable"]
     assert pending == ["default/web-0", "default/web-1"]

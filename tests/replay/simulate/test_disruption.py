@@ -149,7 +149,7 @@ def test_preemption_sees_the_budget_that_the_rollout_has_used() -> None:
     )
     above = cluster(pod("above", "2", priority=1000, nodeSelector=tier)).all(Pod)
 
-    rollout = rolled(snapshot, arrivals={"default/web-1": above["default/above"]})
+    rollout = rolled(snapshot, extra_pods_by_trigger={"default/web-1": above["default/above"]})
 
     evicted = [m.facts["victims"] for m in rollout.events if m.code == "preempts"]
     assert evicted == [("default/beside",)]

@@ -56,7 +56,13 @@ def contents(state):
         "waiting": [each.pod for each in view.waiting.values()],
         "in namespace": {name: [p.pod for p in pods] for name, pods in in_namespace.items()},
         "pods": {
-            key: (live.pod, live.owner, live.created, live.ready_since, live.stuck)
+            key: (
+                live.pod,
+                live.owner,
+                live.created_at,
+                live.ready_since,
+                live.cannot_start_or_stop,
+            )
             for key, live in store.pods.items()
         },
         "owners": {

@@ -46,7 +46,7 @@ FULL = pod("full", "1", on="n2")
 
 def _report(snapshot: Snapshot, name: str = "db", **fields: Any) -> RolloutReport:
     steps = [with_restart_annotation(workload(snapshot, name))]
-    return simulate_upgrade(snapshot, steps, choice(), options(**{"fixes": False, **fields}))
+    return simulate_upgrade(snapshot, steps, choice(), options(**{"with_fixes": False, **fields}))
 
 
 def _extra(snapshot: Snapshot) -> list[str]:
@@ -119,7 +119,7 @@ def test_new_pod_that_takes_the_freed_capacity_puts_the_rollout_at_risk() -> Non
 def test_a_new_pod_does_no_harm_if_the_replacement_fits_next_to_it() -> None:
     snapshot = cluster(*CROWDED, FULL)
     smaller = with_requests(workload(snapshot, "db"), "c", {"cpu": "2"})
-    report = simulate_upgrade(snapshot, [smaller], choice(), options(fixes=False))
+    report = simulate_upgrade(snapshot, [smaller], choice(), options(with_fixes=False))
 
     assert report.outcome is RolloutOutcome.COMPLETES
     assert report.new_pods is not None
@@ -146,9 +146,9 @@ def test_no_new_pods_are_simulated_if_the_rollout_stops_anyway() -> None:
 def test_no_new_pods_are_simulated_on_request_or_in_the_best_order() -> None:
     snapshot = cluster(*CROWDED, FULL)
 
-    assert _report(snapshot, new_pods=False).outcome is RolloutOutcome.COMPLETES
-    assert _report(snapshot, order="best").outcome is RolloutOutcome.COMPLETES
-    assert _report(snapshot, order="worst").outcome is RolloutOutcome.AT_RISK
+    assert _report(snapshot, tests_arriving_pods=False).outcome is RolloutOutcome.COMPLETES
+    assert _report(snapshot, event_order="best").outcome is RolloutOutcome.COMPLETES
+    assert _report(snapshot, event_order="worst").outcome is RolloutOutcome.AT_RISK
 
 
 def test_the_report_shows_that_the_limit_was_reached() -> None:
@@ -168,7 +168,12 @@ def test_a_new_pod_may_be_created_after_the_scheduler_has_tried_the_waiting_ones
     snapshot = cluster(node("n1"), stateful_set("db", "3", "n1"), pod("hungry", "3"))
 
     ends = [
-        rolled(snapshot, name="db", arrivals={"default/db-0": arriving}, choices=Choices((0, late)))
+        rolled(
+            snapshot,
+            name="db",
+            extra_pods_by_trigger={"default/db-0": arriving},
+            choices=Choices((0, late)),
+        )
         for late in (0, 1)
     ]
 
@@ -177,7 +182,7 @@ def test_a_new_pod_may_be_created_after_the_scheduler_has_tried_the_waiting_ones
 
 
 def test_fixes_are_tested_with_the_new_pod() -> None:
-    report = _report(cluster(*CROWDED, FULL), fixes=True)
+    report = _report(cluster(*CROWDED, FULL), with_fixes=True)
 
     assert [(each.policy, each.outcome) for each in report.policies] == [
         ("today", RolloutOutcome.AT_RISK),
@@ -205,7 +210,10 @@ def test_no_new_pod_stops_a_rollout_that_is_reported_to_complete(snapshot: Snaps
 
     for new in others:
         for key in sorted(stops):
-            assert rolled(snapshot, name="db", arrivals={key: new.pod}).succeeds, (new, key)
+            assert rolled(snapshot, name="db", extra_pods_by_trigger={key: new.pod}).succeeds, (
+                new,
+                key,
+            )
 
 
 @pytest.mark.parametrize(

@@ -27,7 +27,7 @@ HUNGRY = pod("hungry", "3")
 
 def _report(snapshot: Snapshot, order: str = "both") -> RolloutReport:
     steps = [with_restart_annotation(workload(snapshot, "web"))]
-    return simulate_upgrade(snapshot, steps, choice(), options(fixes=False, order=order))
+    return simulate_upgrade(snapshot, steps, choice(), options(with_fixes=False, event_order=order))
 
 
 def test_a_waiting_pod_of_equal_priority_wins_whether_the_scheduler_is_idle_or_busy() -> None:

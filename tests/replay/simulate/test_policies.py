@@ -161,7 +161,7 @@ def test_under_hold_a_pod_of_an_upgrade_sorts_before_any_other() -> None:
     arriving = _arriving("late", "3", priority=5000)
     snapshot = cluster(*FULL, vip)
 
-    rollout = rolled(snapshot, policy=HOLD, arrivals={"default/web-1": arriving})
+    rollout = rolled(snapshot, policy=HOLD, extra_pods_by_trigger={"default/web-1": arriving})
 
     assert places(rollout)["late"] == "n2"
 
@@ -169,7 +169,7 @@ def test_under_hold_a_pod_of_an_upgrade_sorts_before_any_other() -> None:
 def test_under_hold_a_pod_that_arrives_in_between_still_takes_the_capacity() -> None:
     arrivals = {"default/web-1": _arriving("late", "3")}
 
-    rollout = rolled(cluster(*FULL), policy=HOLD, arrivals=arrivals)
+    rollout = rolled(cluster(*FULL), policy=HOLD, extra_pods_by_trigger=arrivals)
 
     assert places(rollout) == {"late": "n2", "web-0": "n1", "web-1": ""}
 
@@ -191,7 +191,7 @@ def test_under_hold_a_pod_in_the_active_queue_still_takes_the_capacity() -> None
         policy=HOLD,
         gates={"SchedulerPopFromBackoffQ": False},
         timing=Timing(removal_seconds=2),
-        also=smaller,
+        other_workloads=smaller,
     )
     codes = [(m.code, m.pod.key.removeprefix("default/")) for m in rollout.events]
 
@@ -218,7 +218,7 @@ def test_under_hold_two_sets_upgraded_together_may_swap_places(
     )
     also = (with_restart_annotation(workload(snapshot, "db")),)
 
-    assert places(rolled(snapshot, policy=policy, also=also)) == end
+    assert places(rolled(snapshot, policy=policy, other_workloads=also)) == end
 
 
 # Proposal 2: reserve

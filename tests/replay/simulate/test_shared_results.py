@@ -24,9 +24,9 @@ def outline(result):
         return result
     evictions = result.preemption and [
         (name, [victim.key for victim in result.preemption.candidates[name].victims])
-        for name in result.preemption.nominated
+        for name in result.preemption.nominatable_nodes
     ]
-    return result.winners, result.rejecting_plugins, result.causes, evictions
+    return result.best_nodes, result.rejecting_plugins, result.node_count_by_cause, evictions
 
 
 @pytest.fixture(params=[True, False], ids=["karpenter", "cluster-autoscaler"])
