@@ -88,7 +88,7 @@ class Trial(Record):
     best_nodes: tuple[str, ...] = ()
     """The node that the pod gets; several if the scheduler may choose any of them."""
     lower_scoring_nodes: tuple[str, ...] | None = None
-    """The nodes that the pod also fits, but that score lower than `nodes`; None if unknown."""
+    """The nodes that the pod also fits, but that score below `best_nodes`; None if unknown."""
     is_estimate: bool = False
     """Whether the number of new nodes only adds up requests, as the pods are too many to replay."""
     still_at_risk: int = 0

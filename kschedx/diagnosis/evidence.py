@@ -318,7 +318,7 @@ class Evidence(Record, dict=True):
                     continue
                 for failure in cause.failed:
                     rule = failure.key, failure.operator, failure.values
-                    # `group.causes` is keyed by the names of the group's nodes.
+                    # `group.causes_by_node` is keyed by the names of the group's nodes.
                     nodes_by_rule.setdefault(rule, set()).update(group.causes_by_node)
         return nodes_by_rule
 

@@ -72,7 +72,7 @@ def no_node_reason(pod: str, evidence: Evidence) -> GangReason:
     shortage_by_node = evidence.funnel.main_causes(
         InsufficientResource, evidence.funnel.remaining_groups
     )
-    # The closest nodes do not just lack a resource. A stage that is `is_permanent`, such as that of
+    # The closest nodes do not just lack a resource. A stage that `is_permanent`, such as that of
     # labels, does not pass by waiting.
     if not shortage_by_node or groups[-1].stage is not FunnelStage.CAPACITY:
         *other_groups, closest = groups

@@ -252,7 +252,7 @@ class Investigation(TracedDiagnosis):
         if shortage is None or not is_extended_resource(shortage.resource) or self.displacement:
             return ""
         suspect = self.culprit.sole_suspect if self.culprit else None
-        # A suspect has `replicas` only if it is a workload that is new or has grown.
+        # A suspect has `earlier_replicas` only if it is a workload that is new or has grown.
         if suspect is None or suspect.is_own_workload or suspect.earlier_replicas is None:
             return ""
         taken = sum(

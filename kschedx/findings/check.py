@@ -61,7 +61,7 @@ from kschedx.rows.row import Label, Row
 Find = Callable[..., tuple[list[Finding], SimulatedApply]]
 """The function `find`, with its first two arguments already bound."""
 _ONLY_IF_SUSPECTED: Final = (RiskTopic.BLOCKS_DRAIN, RiskTopic.DEADLOCK, RiskTopic.NEVER_ROLLS)
-"""The problems for which an unchanged workload is only tested if it is listed as `suspected`."""
+"""The problems for which an unchanged workload is tested only if in `also_tested_workloads`."""
 
 
 def find(

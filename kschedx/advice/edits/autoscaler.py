@@ -176,7 +176,7 @@ Statuses = Iterable[NodeGroupStatus]
 
 
 class NodeGroupEdit(AutoscalerEdit):
-    """Base class of the edits that let a node group grow from `before` to `nodes_after` nodes."""
+    """Base class of the edits that let a node group grow from `nodes_before` to `nodes_after`."""
 
     group: str
     nodes_before: int

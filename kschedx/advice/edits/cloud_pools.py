@@ -112,9 +112,10 @@ class CloudPool(Record):
         return sum(self.of(name, cluster) == self for name in cluster.nodes)
 
     def add_commands_to(self, step: Step, templates: tuple[str, ...], values: Values) -> Step:
-        """Return the step with the commands `templates`, filled in with `values` and `names`.
+        """Return the step with the commands `templates`, filled in with `values`.
 
-        The step's hints say where to find the values of the remaining placeholders.
+        `placeholder_values` has the defaults. The step's hints say where to find the values of the
+        remaining placeholders.
         """
         values = {**self.placeholder_values, **values}
         command = join_commands(cloud_command(template, values) for template in templates)

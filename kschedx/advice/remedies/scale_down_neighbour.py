@@ -159,7 +159,7 @@ def stops_other_workload(candidate: Fix, problem: Problem) -> bool:
         pod.priority > MAX_USER_PRIORITY for change in undone_changes for pod in change.changed_pods
     ):
         return True
-    # A change has `replicas`, the earlier number, only if the workload is new or has grown.
+    # A change has `earlier_replicas` only if the workload is new or has grown.
     grown_workloads = sum(change.earlier_replicas is not None for change in undone_changes)
     return 0 in new_replicas or len(new_replicas) > grown_workloads
 

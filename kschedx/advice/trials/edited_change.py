@@ -2,7 +2,7 @@
 
 Where an edit goes depends on what it changes. A new node exists before the change. An edit of a
 workload that the change writes becomes part of the change, whereas any other workload is rolled out
-first. A `Scenario` is a change that is ready to be simulated, and `world.subjects` are the
+first. A `Scenario` is a change that is ready to be simulated, and `world.target_workloads` are the
 workloads that it writes.
 """
 

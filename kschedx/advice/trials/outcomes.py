@@ -90,7 +90,7 @@ class OutcomeSimulator:
     def _without_next_rollout(
         self, edits: Edits, pod: Pod, wanted: WantedOutcome
     ) -> Outcome | None:
-        """Like `of`, but without the next rollout, which only matters if the fix is shown."""
+        """Like `outcome_of`, but without the next rollout, which only matters for a shown fix."""
         if not edits:
             return self._waiting.outcome_for(pod)
         key = pod.key, edits
@@ -109,7 +109,7 @@ class OutcomeSimulator:
         return self._known.get(key) or self._unwanted.get((key, wanted))
 
     def outcome_without_work_limit(self, edits: Edits, pod: Pod) -> Outcome:
-        """Like `of`, but never cut short by the work limit. It is for edits that the user names."""
+        """Like `outcome_of`, but without the work limit. It is for edits that the user names."""
         experiment = self._experiment(edits, pod)
         outcome = _run_experiment(experiment, edits, WantedOutcome.ANY)
         return experiment.with_next_rollout(outcome) if edits else outcome
@@ -131,7 +131,7 @@ class OutcomeSimulator:
         )
 
     def quick_outcome(self, edits: Edits, pod: Pod) -> Outcome | None:
-        """Like `of`, but from only one order of events. It is a cheap way to rule edits out."""
+        """Like `outcome_of`, but from only one order of events, to rule edits out cheaply."""
         if not edits:
             return self._waiting.outcome_for(pod)
         if (key := (pod.key, edits)) not in self._known and key not in self._at_best:
@@ -169,7 +169,7 @@ class OutcomeSimulator:
         return fix.with_outcome(self.outcome_of(fix.edits, pod, wanted))
 
     def with_all_victims(self, edits: Edits, pod: Pod) -> Outcome | None:
-        """Like `of`, but if pods are preempted, sample the chance that decides which ones."""
+        """Like `outcome_of`, but sample the chance that decides which pods are preempted."""
         outcome = self.outcome_of(edits, pod)
         if edits and outcome and outcome.harm.most:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):

@@ -244,9 +244,9 @@ def _includes(edit: Any, other: Any) -> bool:
 def _makes_unnecessary(earlier: Fix, fix: Fix) -> bool:
     """Return whether an `earlier` fix makes `fix` unnecessary.
 
-    This requires that every node in `fix.nodes` is also in `earlier.nodes`. The two fixes must also
-    be alike: they loosen the same placement rules, or they evict the same pods with the same kinds
-    of edits, or they begin with the same edit and `fix` needs more others.
+    This requires that all `best_nodes` of the trial of `fix` are also among those of `earlier`. The
+    two fixes must also be alike: they loosen the same placement rules, or they evict the same pods
+    with the same kinds of edits, or they begin with the same edit and `fix` needs more others.
     """
     # Edits of different kinds have the same `rule` if they loosen the same placement rule. An edit
     # with an empty `rule` stands for itself.

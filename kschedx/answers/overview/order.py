@@ -89,7 +89,7 @@ def _size(row: OverviewRow) -> int:
 
     It is 0 if the row is old, ends by itself, or only follows from another row.
     """
-    # A situation is a `is_problem` if it counts as a problem, unlike a pod that is just starting.
+    # A situation has `is_problem` set if it counts as a problem, unlike a pod that just starts.
     problems = (
         explanation
         for explanation in row.explanations

@@ -4,7 +4,8 @@ Kueue keeps a Job suspended, or its pods gated, until a queue has quota for it, 
 cannot say why the job waits. This module finds such jobs, groups those with the same cause, and
 adds an explanation of each group to the report. A `QueuedJob` is one job that Kueue admits as a
 whole, with its pods and its Workload, which is Kueue's object that asks for the quota.
-`evidence.pending` is set only if Kueue has released the job, and one of its pods fits no node.
+`evidence.pending_pod_evidence` is set only if Kueue has released the job, and one of its pods fits
+no node.
 """
 
 from __future__ import annotations
@@ -253,7 +254,7 @@ class Admissions:
         explanation = _explain_group(first_group, reported, subject, fixes)
         others = (_explain_group(group, _reported_diagnosis(*group[0])) for group in groups[1:])
 
-        # A job with `pending` evidence waits for a node, and no longer for Kueue.
+        # A job with `pending_pod_evidence` waits for a node, and no longer for Kueue.
         waiting = [
             member.queued_job
             for group in groups

@@ -323,7 +323,7 @@ def held_up_workloads(
 ) -> Iterator[ExplainedWorkload]:
     """Yield the workloads that lack pods or are stuck, if something shows why.
 
-    Each of them either `is_fault`, or `recovers` by itself.
+    Each of them either `is_fault`, or `recovers_by_itself`.
     """
     troubled = troubled_workloads(
         replays.snapshot, namespace, replays.setup.server_release, selector

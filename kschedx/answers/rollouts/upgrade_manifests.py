@@ -74,7 +74,7 @@ def simulate_manifests(
     manifests lack the selected workload, or if the API server would reject it.
     """
     # `plan` assumes that the cluster keeps whatever may or may not be removed. If there is anything
-    # of the sort, `unknown_removals.removing` is the plan in which it is removed.
+    # of the sort, `unknown_removals.plan_if_removed` is the plan in which it is removed.
     plan = plan_apply(change, snapshot, setup.server_release)
     unknown_removals = find_unknown_removals(plan, change)
     possible_plans = (

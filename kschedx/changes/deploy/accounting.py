@@ -6,7 +6,8 @@ unknown effect, such as that of a new finalizer or webhook, becomes a `Doubt`, w
 shows as something that was not checked.
 
 The default treatment follows from the `KindRole` of the object's kind: what such objects can do to
-pods. `write.named` is the object as the command or the manifest names it, with its API group.
+pods. `write.requested_object` is the object as the command or the manifest names it, with its API
+group.
 """
 
 from collections.abc import Iterator, Sequence

@@ -61,7 +61,7 @@ class Selection(Record):
     def find(
         self, named: RequestedObject, kind: Kind, snapshot: Snapshot, default: str
     ) -> list[Object]:
-        """Return the stored objects for one entry of `self.named`: one by name, or all that match.
+        """Return the stored objects for one of `requested_objects`: one by name, or all matches.
 
         `default` is the namespace of the context. Raises RefusedError if a name does not exist.
         """

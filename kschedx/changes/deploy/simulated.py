@@ -240,7 +240,7 @@ class SimulatedScript(Record, dict=True):
 
     @cached_property
     def changed_workloads(self) -> list[Owner]:
-        """The workloads that the commands change, in order, without those that are `deferred`."""
+        """The workloads that the commands change, in order, without those in `deferred_writes`."""
         owners = dict.fromkeys(
             owner for end in self.command_ends for owner in end.changed_workloads
         )

@@ -388,7 +388,7 @@ def _doubt_if_late(forecast: ScaleUp, cluster: ClusterView, waited: int) -> Scal
     if node is None or not forecast.adds_node:
         return ScaleUpReport(forecast)
 
-    # A starting node without a `source` object is Cluster Autoscaler's, which itself gives up on a
+    # A starting node without a `source_name` is Cluster Autoscaler's, which itself gives up on a
     # late node. Doubt it only if it counts instances that have not registered, and so have no name.
     if node.starting_count and not node.source_name:
         is_unregistered = (not name for name, _ in missing_machines(cluster, starting=True))

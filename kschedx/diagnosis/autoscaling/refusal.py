@@ -58,7 +58,7 @@ def is_outside_node_pools(evidence: Evidence) -> bool:
     if scale_up is None or scale_up.autoscaler != KARPENTER or scale_up.adds is not False:
         return False
     forecast = scale_up.forecast
-    # A real event, or a `reason` why Karpenter ignores the pod altogether, is the better answer.
+    # A real event, or Karpenter's `pod_ignored_reason`, is the better answer.
     if (
         scale_up.event
         or forecast.pod_ignored_reason

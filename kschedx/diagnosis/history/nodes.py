@@ -72,7 +72,7 @@ class NodeChanges(Record, dict=True):
         for group in self.evidence.attempt.grouped_traces.alike:
             stages = set(map(stage_of, group.first_trace.causes))
             if stages & _STAGES_OF_NODE_STATE:
-                # `group.causes` is keyed by the names of the group's nodes.
+                # `group.causes_by_node` is keyed by the names of the group's nodes.
                 yield from (nodes[name] for name in group.causes_by_node)
 
     def _changes_of(self, view: NodeView) -> Iterator[_NodeChange]:

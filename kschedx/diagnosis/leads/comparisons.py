@@ -3,7 +3,7 @@
 Each finding is a `Lead`, which the answer adds to the diagnosis. A missing Secret is compared with
 the names that exist ("Secret db-pass exists"). A failing pod is compared with the other pods on its
 node, with its owner's current template, and with the previous revision ("revision 7 changed the
-image"). A lead with `in_headline` appears in the answer's first sentence.
+image"). A lead with `is_in_headline` appears in the answer's first sentence.
 """
 
 from __future__ import annotations

@@ -57,7 +57,7 @@ def general_needs(evidence: Evidence) -> Iterator[Need]:
             NeedKind.EVICTION, scheduler, waited_seconds=_seconds_preemption_was_possible(evidence)
         )
     elif evidence.waited_seconds and is_untried and evidence.attempt.pre_enqueue_rejection is None:
-        # A pod that is `pre_enqueue_rejection`, as by a gate, is not meant to be tried yet.
+        # A pod with a `pre_enqueue_rejection`, as by a gate, is not meant to be tried yet.
         yield Need(
             NeedKind.DECISION,
             scheduler,

@@ -64,7 +64,7 @@ class Detail(Record):
     """A text with details on why the pod is rejected, and the nodes to which it applies."""
 
     text: str
-    """Details on why these nodes reject the pod; empty if the cause's `subject` says all."""
+    """Details on why these nodes reject the pod; empty if the cause's `short_label` says all."""
     nodes: tuple[str, ...]
 
 
@@ -94,7 +94,7 @@ class Blocker(Record):
     """The blocked nodes, grouped by the details of the cause.
 
     The largest group comes first. If the cause is a lack of devices, the group that is closest to
-    fitting comes first instead. The list is empty if the cause has a `short_by` amount, such as
+    fitting comes first instead. The list is empty if the cause has a `missing_amount`, such as
     insufficient cpu. Such a cause is shown only for the node that lacks the least.
     """
 

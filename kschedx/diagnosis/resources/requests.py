@@ -128,7 +128,7 @@ def resource_request(pod: PodView, resource: str) -> ResourceRequest:
             containers_total = init_total
             init_container = init_parts[0].name
     pod_level = spec.resources.requests if spec.resources is not None else {}
-    # `accounting.pod_level` says whether this scheduler counts spec.resources at all.
+    # `uses_pod_level_resources` says whether this scheduler counts spec.resources at all.
     if (
         pod.accounting.uses_pod_level_resources
         and resource in pod_level

@@ -128,7 +128,7 @@ class ScaleUp(Record):
         """Whether the autoscaler would add a node that runs the pod; None if that is uncertain."""
         if self.expected_node is not None:
             return True if self.knows_groups and not self.new_node_problem else None
-        # A `reason` for considering no group at all is a certain no, whatever the groups say.
+        # A `pod_ignored_reason` is a certain no, whatever the groups say.
         undecided = any(not answer.is_decided for answer in self.group_answers)
         return None if undecided and not self.pod_ignored_reason else False
 

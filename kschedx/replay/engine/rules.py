@@ -144,7 +144,7 @@ class IgnoredRejection(Record):
     """A problem that keeps the pod off all nodes, but that the analysis treats as fixed.
 
     An example is an unbound claim. Ignoring it shows what else would block the pod. `claims` and
-    `rules` list the claims and plugins that are ignored for this purpose.
+    `skipped_plugins` list the claims and plugins that are ignored for this purpose.
     """
 
     rejection: PluginResult

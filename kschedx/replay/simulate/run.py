@@ -64,7 +64,7 @@ class Result(Record, dict=True):
         )
 
     def effect_reader_since(self, before: InitialState) -> EffectReader:
-        """Return a `effect_reader` that compares the end with `before` instead of with the start.
+        """Return an `effect_reader` that compares the end with `before`, and not with the start.
 
         A fix edits the cluster before the simulation starts, and `before` is the cluster without
         it.

@@ -33,7 +33,7 @@ def possible_nodes(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> 
     """Yield the names of the nodes that pass all rules for the pod that can be checked."""
     attempt = scheduler.attempt(pod, cluster, every_rule=True, dry_runs=False)
     # The nodes of a group have the same kinds of causes (reasons against the pod), so one example
-    # decides for all of them. `group.causes` is keyed by node name.
+    # decides for all of them. `group.causes_by_node` is keyed by node name.
     for group in attempt.grouped_traces.alike:
         if all(cause.outcome is FilterResult.NOT_CHECKED for cause in group.first_trace.causes):
             yield from group.causes_by_node

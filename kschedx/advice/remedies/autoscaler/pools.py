@@ -74,8 +74,8 @@ _cached_search = cached_by_identity(_search, size=4)
 
 def _node_group_fixes(evidence: Evidence, scale_up: ScaleUp) -> dict[str, PoolFixes]:
     """Return at most one fix for Cluster Autoscaler's node groups, by the name of its group."""
-    # The search needs a simulator and the autoscaler's status. With a `reason`, the autoscaler
-    # considers no group at all for the pod.
+    # The search needs a simulator and the autoscaler's status. With a `pod_ignored_reason`, the
+    # autoscaler considers no group at all for the pod.
     if (
         evidence.waiting_simulations is None
         or pools_of(evidence.cluster).status is None

@@ -3,7 +3,7 @@
 The job can use another LocalQueue, run fewer pods at once, or accept the nodes of another
 ResourceFlavor. Each proposal has the job's Workloads as they would then be, so that the search in
 `kueue.py` can test it. `AdmissionEvidence` is what is known about the Workload and its queues, and
-a pod set is a group of equal pods in a Workload. `evidence.queued` is the job, and its
+a pod set is a group of equal pods in a Workload. `evidence.queued_job` is the job, and its
 `integration` says how Kueue treats that kind of job. `evidence.siblings` are its waiting Workloads.
 """
 

@@ -152,7 +152,7 @@ class ManifestApply(Scenario, kw_only=True):
         )
 
     def simulated_targets(self, *changes: str) -> Iterator[Target]:
-        """Yield the targets whose `change` is one of `changes`, such as NEW.
+        """Yield the targets whose `difference` is one of `changes`, such as NEW.
 
         Targets whose pods are rejected or cannot be simulated are left out.
         """

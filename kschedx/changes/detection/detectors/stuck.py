@@ -101,7 +101,7 @@ def _stuck_drain(change: ChangeResult) -> Iterator[Risk]:
 def _stuck_rollouts(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each rollout that deadlocks, or may deadlock."""
     for rollout in change.rollouts:
-        # A `is_problem` is a certain or a possible deadlock.
+        # `is_problem` means a certain or a possible deadlock.
         if not rollout.outcome.is_problem:
             continue
         owner = rollout.worst_run.owner

@@ -95,7 +95,7 @@ def preempting_rollouts(analysis: NewPodAnalysis) -> Iterator[Risk]:
     for rollout in to_blame:
         name = rollout.target.shown_name
         result = rollout.result
-        # A `is_problem` is a certain or a possible deadlock.
+        # `is_problem` means a certain or a possible deadlock.
         if rollout.analysis.outcome.is_problem:
             continue  # it is reported as stuck, together with its victims
         end_state = rollout.analysis.run_report.end_state

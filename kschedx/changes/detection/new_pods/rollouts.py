@@ -2,8 +2,8 @@
 
 `SimulatedApply` creates only the new pods and leaves these rollouts out, because a repository may
 change hundreds of workloads. Here each rollout that is not proved harmless is assessed as a change
-of its own. Its risks then get an "origin", which points at the workload's manifest. An outcome that
-is a `is_problem` is a certain or a possible deadlock.
+of its own. Its risks then get an "origin", which points at the workload's manifest. An outcome with
+`is_problem` is a certain or a possible deadlock.
 """
 
 from collections.abc import Iterable, Iterator

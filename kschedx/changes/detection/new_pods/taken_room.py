@@ -2,7 +2,7 @@
 
 For example, a rollout stops an old pod to make room for its new one, but a Pending pod of another
 workload gets that room first. The rollout then deadlocks, and this module blames the manifest of
-the other workload. Such pods are the rollout's `thieves`. An outcome that is a `is_problem` is a
+the other workload. Such pods are the rollout's `thieves`. An outcome with `is_problem` is a
 certain or a possible deadlock.
 """
 

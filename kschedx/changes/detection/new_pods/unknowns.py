@@ -248,7 +248,7 @@ def _undecided_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[Doubt
     for job in jobs:
         if job.group is None:
             yield _as_doubt(not_checked_origin(job.name, job.unknown_reason, "placing"))
-        # A job whose state is a `is_problem` would not start anyway, and is reported for that.
+        # A job whose state has `is_problem` set would not start anyway, and is reported for that.
         elif job.group.may_refuse and not job.group.state.is_problem:
             plugins = join_names(job.group.may_refuse)
             message = f"{plugins} may keep it waiting and cannot be replayed"

@@ -2,7 +2,7 @@
 
 A snapshot leaves some things open, such as the order of events and how long pods take to stop. So a
 drain is simulated in several "runs". It is stuck if all of them are, and "at risk" if the worst run
-is stuck and another one completes. An outcome that is a `is_problem` is one of those two.
+is stuck and another one completes. An outcome has `is_problem` set in both cases.
 """
 
 from collections.abc import Iterator, Sequence

@@ -2,7 +2,7 @@
 
 kubectl may lack an option such as --force, a deleted pod may never go away, the timeout may expire,
 or a PodDisruptionBudget may refuse the eviction. `blocked_summary` picks the case. It reads
-`simulated.blocked`, the pods that stay on the first node that cannot be drained.
+`simulated.blocked_pods`, the pods that stay on the first node that cannot be drained.
 """
 
 from collections.abc import Iterable, Iterator

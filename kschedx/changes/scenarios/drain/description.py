@@ -5,8 +5,8 @@ on their nodes and why, what becomes of each workload, the budgets that delayed 
 timeline. Most of it is read from `world.events`, the log of what happened to pods.
 
 The world has `settled` if the simulation has reached a final state, and its `not_checked` has the
-pods whose fate is unknown. `stopped_at` is the node whose failed drain has ended the run; it is
-empty if the run got through.
+pods whose fate is unknown. `stuck_node_name` is the node whose failed drain has ended the run; it
+is empty if the run got through.
 """
 
 from collections import Counter, deque
@@ -413,7 +413,7 @@ class _DrainRunBuilder:
         merge_keys = list(self._merge_keys())
         for merge_key, group in groupby(range(len(events)), key=merge_keys.__getitem__):
             positions = list(group)
-            # A node event's `events` is the number of pod events that happened before it.
+            # `pod_events_before_count` is the number of pod events before a node event.
             while node_events and node_events[0].pod_events_before_count <= positions[0]:
                 yield self._node_entry(node_events.popleft())
             if merge_key is None:

@@ -51,7 +51,7 @@ def _returning_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
     later_events = list(simulated.node_events)
     bound_pods = []
     for position, event in enumerate(simulated.world.events):
-        # A node event's `events` is the number of pod events that happened before it.
+        # `pod_events_before_count` is the number of pod events before a node event.
         while later_events and later_events[0].pod_events_before_count <= position:
             node_event = later_events.pop(0)
             if node_event.action == "cordoned":

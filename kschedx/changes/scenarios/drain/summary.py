@@ -63,7 +63,7 @@ class DrainSummarizer(Record, dict=True):
         run = self.run
         if self.outcome is DrainOutcome.NOT_CHECKED:
             summary = self.explain_not_checked()
-        # A `is_problem` is an outcome in which the drain gets stuck, or may get stuck.
+        # `is_problem` means that the drain gets stuck, or may get stuck.
         elif self.blockers and self.outcome.is_problem:
             summary = self._explain_stuck_drain(self.blockers)
         elif self.outcome is DrainOutcome.BY_FORCE:
@@ -157,7 +157,7 @@ class DrainSummarizer(Record, dict=True):
             yield f"It evicts {pods}."
         elif evicted_count:
             yield f"It evicts {pods}, and no workload ends with fewer Ready pods."
-        # `abandoned_pods` pods are terminating ones that kubectl does not wait for.
+        # `abandoned_pods` are terminating pods that kubectl does not wait for.
         elif not any(node.abandoned_pods for node in self.simulated.node_drains):
             yield "There is no pod to evict."
 

@@ -204,7 +204,8 @@ class RolloutAnalysis(Record, dict=True):
                 not_checked=(*run.not_checked, *plugins),
                 unmodelled_plugins=tuple(plugins),
             )
-        # A `is_problem` is a certain or a possible deadlock. Here it comes from a refused template.
+        # `is_problem` means a certain or a possible deadlock. Here it comes from a refused
+        # template.
         if run.outcome.is_problem and has_invalid_template(self.first_version):
             return replace(run, is_refused=True, timeline=())
         return run

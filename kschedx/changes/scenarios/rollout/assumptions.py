@@ -4,8 +4,8 @@ A snapshot of the cluster does not show, for example, whether a pod that is not 
 recover, or in which order a DaemonSet takes its nodes. The functions here yield clauses that follow
 the words "assumes that", such as "prod/db-1 stays not Ready".
 
-An outcome is a `is_problem` if the rollout gets stuck or may do so. `may_not_finish` also covers a
-rollout that could not be checked.
+An outcome has `is_problem` set if the rollout gets stuck or may do so. `may_not_finish` also covers
+a rollout that could not be checked.
 """
 
 from collections.abc import Iterator

@@ -5,8 +5,8 @@ cases, which are tried in this order: no driver publishes such devices, other cl
 they do not suit the claim. `evidence` holds the result of replaying the scheduler for the pod.
 A diagnosis words that result as a `reason` for the headline, and as labelled `rows` below it.
 
-A request's findings count the devices of one node: `matching_count` suit the request, `free` of
-them can be allocated, and `missing_count` more are needed. `count` is the number that the pod
+A request's findings count the devices of one node: `matching_count` suit the request, `free_count`
+of them can be allocated, and `missing_count` more are needed. `count` is the number that the pod
 requests, or None if it asks for all matching devices.
 """
 

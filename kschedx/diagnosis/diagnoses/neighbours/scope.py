@@ -8,7 +8,7 @@ pod for one or more *causes*. `evidence.funnel` groups the nodes by their main c
 `remaining_groups` has the nodes that the pod may use, because nothing permanent, such as a label or
 a taint, rules them out, and `excluded_groups` has the rest. A node is *unavailable* if it is
 cordoned, unhealthy, starting or about to be removed: its group then has the stage `STATE`, or it is
-in `funnel.unavailable`.
+in `funnel.ignored_unavailable_nodes`.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

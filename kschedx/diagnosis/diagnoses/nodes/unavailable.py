@@ -7,7 +7,7 @@ is", `state_rows` the facts that show the state, and `recovery` the event that e
 
 A `Need` is something that the pod waits for, such as the removal of a taint. Its `Actor` is the
 component that should provide it, such as a network plugin, with the state of that component's pod.
-A need is `is_overdue` if its actor should have met it by now. An actor's `program` is the workload
+A need `is_overdue` if its actor should have met it by now. An actor's `program` is the workload
 that was found for it, and `known_product` its entry in the table of well-known products (empty if
 none).
 """

@@ -120,7 +120,7 @@ class Mutation(Record):
     def between(cls, written: PodSpec, actual: PodSpec) -> Self:
         """Return how a pod's spec (`actual`) differs from that of its template (`written`).
 
-        Both specs must have the API server's defaults. The result has no `labels`.
+        Both specs must have the API server's defaults. The result has no `added_labels`.
         """
         written_names = {container.name for container in containers_of(written)}
         injected = (

@@ -171,7 +171,8 @@ class RequiredObjects(Record, dict=True):
                 or written.assumes_all_keys
             ):
                 return None
-            # `keys` maps a written key to True and a removed one to False. None here is unknown.
+            # `presence_by_key` maps a written key to True and a removed one to False. None here is
+            # unknown.
             keeps_key = written.presence_by_key.get(wanted.key, written.keeps_other_keys)
             if not keeps_key:
                 return self._problem_after_write(wanted, written, is_gone=keeps_key is False)
