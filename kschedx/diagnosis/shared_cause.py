@@ -236,7 +236,7 @@ _FURTHER_VALUES: Final[Mapping[str, Callable[[Evidence, Any], Hashable]]] = {
     "scheduling-gated": _gate_or_gate_names,
     "scheduler-disagrees": lambda evidence, _: last_attempt_failed(evidence.pod),
     "rollout-stuck": _obstacle_of_rollout,
-    "claim-missing": lambda _, diagnosis: None if diagnosis.creator else diagnosis.name,
+    "claim-missing": lambda _, diagnosis: None if diagnosis.creator else diagnosis.claim_name,
     "spread-blocked": _last_obstacle,
     "host-port-in-use": _holders_of_port,
     "no-matching-node": lambda _, diagnosis: diagnosis.unmet[:1],

@@ -77,7 +77,7 @@ class FindingTextMixin:
         rows = list(self.rows)
         for effect in self.effects:
             # The subject is the changed workload, and a bystander is any other that loses pods.
-            if effect.is_serious and (effect.is_bystander or effect.is_subject):
+            if effect.is_serious and (effect.is_bystander or effect.is_change_target):
                 rows.append(Row(Label.HARM, effect_sentence(effect)))
         lines = (as_sentence_unless_ended(row.statement.text) for row in rows if not row.is_detail)
         return tuple(filter(None, (*lines, self.outlook)))

@@ -27,7 +27,7 @@ REPORT_NAME = re.compile(r"(^|_)(reports?|answer|preview|explanations?|explained
 VIEWS = {
     "cli/commands/check.py: _with_repository_paths",
     "output/reports/score.py: with_best_nodes",
-    "output/reports/why.py: for_people",
+    "output/reports/why.py: report_to_show",
 }
 """The functions that adapt a report to where it is shown. They change no result."""
 WORK_LIMIT = {"answers/question/limited.py: with_work_limit"}

@@ -12,10 +12,9 @@ from kschedx.advice.edits.creation import FILL_IN_VALUES, ProvideKeys
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.goal import GoalSearch
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.trials.missing_objects import keys_needed
 from kschedx.advice.trials.search import ProposedEdits
-from kschedx.advice.trials.simulated_edits import SimulatedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, inflect, join_all, join_few_names, noun_and_names
 from kschedx.changes.verdicts.risk import RiskCode

@@ -51,11 +51,10 @@ from kschedx.advice.remedies.waiting_for_quota import (
     workloads_waiting_for_quotas,
 )
 from kschedx.advice.trials.amounts import fit_amounts, minimize_amounts
-from kschedx.advice.trials.goal import GoalSearch
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.trials.outcomes import with_node_join_times
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
-from kschedx.advice.trials.simulated_edits import SimulatedEdits
 from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names

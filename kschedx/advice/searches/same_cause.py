@@ -9,8 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.trials.goal import GoalSearch
-from kschedx.advice.trials.simulated_edits import SimulatedEdits
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.wording.joint_fixes import with_result_row, with_words_of_parts
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names

@@ -14,8 +14,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.prices import estimate_restart
 from kschedx.advice.problem import is_in_rollout
 from kschedx.advice.repetition import Repetition
-from kschedx.advice.trials.goal import GoalSearch
-from kschedx.advice.trials.simulated_edits import SimulatedEdits
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.detection.detectors.availability import workload_risks

@@ -47,10 +47,9 @@ from kschedx.advice.searches.trial_rows import (
 )
 from kschedx.advice.trial import Proof
 from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
-from kschedx.advice.trials.goal import GoalSearch
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
-from kschedx.advice.trials.simulated_edits import SimulatedEdits
 from kschedx.advice.wording.fixes import describe_fix, scope_for
 from kschedx.advice.wording.joint_fixes import with_steps_of_parts
 from kschedx.base.record import cached_property, replace

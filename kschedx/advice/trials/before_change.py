@@ -7,7 +7,7 @@ But a patch of a template does not wait for the change, and starts a rollout of 
 from kschedx.advice.fix import Fix
 from kschedx.advice.trial import Proof
 from kschedx.advice.trials.as_printed import PAUSE_SECONDS, CommandsRun
-from kschedx.advice.trials.simulated_edits import SimulatedEdits
+from kschedx.advice.trials.goal import SimulatedEdits
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.detection.runs import as_script_run

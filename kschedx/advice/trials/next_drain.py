@@ -10,7 +10,7 @@ from typing import Final, cast
 
 from kschedx.advice.edits.drains import AddReplicaForDrain, OneNodeAtATime, OrderNodes
 from kschedx.advice.repetition import Occasion, Repetition
-from kschedx.advice.trials.simulated_edits import SimulatedEdits
+from kschedx.advice.trials.goal import SimulatedEdits
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     Drain,

@@ -190,7 +190,7 @@ class RenderedRepository:
 
 
 def _with_errors(manifests: Manifests, errors: Sequence[Unrendered]) -> Manifests:
-    return replace(manifests, unrendered_folders=(*manifests.unrendered_folders, *errors))
+    return replace(manifests, unrendered=(*manifests.unrendered, *errors))
 
 
 def _without_notes_on_broken_files(changes: Sequence[ManifestChange]) -> Iterator[ManifestChange]:
@@ -198,7 +198,7 @@ def _without_notes_on_broken_files(changes: Sequence[ManifestChange]) -> Iterato
     broken_files: set[str] = set()
     for change in changes:
         # For an error in a plain file, `folder` holds the path of the file.
-        errors = change.manifests.unrendered_folders
+        errors = change.manifests.unrendered
         broken_files.update(error.folder for error in errors if error.tool == FILE)
     for change in changes:
         unread = tuple(

@@ -39,7 +39,7 @@ def downgrade_uncertain_errors(
         return finding
 
     findings = settings.apply_to(map(downgrade_if_uncertain, result.findings))
-    return replace(result, findings=tuple(sorted(findings, key=lambda finding: finding.order)))
+    return replace(result, findings=tuple(sorted(findings, key=lambda finding: finding.sort_key)))
 
 
 def downgrade_node_shortage_errors(

@@ -1,8 +1,8 @@
 """Puts into words why a pod is Pending: its verdict, its summary or its full `Explanation`.
 
 The input is an `Investigation`: the diagnosis of one pod, and the "evidence" behind it, which is
-what kschedx found by replaying the scheduler. The `winners` of an attempt are the best nodes, and
-are empty if no node fits.
+what kschedx found by replaying the scheduler. The `best_nodes` of an attempt are the best nodes,
+and are empty if no node fits.
 """
 
 from __future__ import annotations
@@ -124,7 +124,7 @@ def describe(
     alone = _alone(evidence, None if is_hypothetical else evidence.message_agreement)
     build = partial(
         build,
-        usable=attempt.best_nodes or evidence.funnel.remaining_nodes,
+        usable_nodes=attempt.best_nodes or evidence.funnel.remaining_nodes,
         funnel=funnel_rows(evidence),
         closest=ClosestNode.of(*node_and_resource, evidence) if node_and_resource else None,
         retry=attempt.retry if is_retried else "",

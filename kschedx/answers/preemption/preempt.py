@@ -188,7 +188,9 @@ def _preempt_for_running_workload(
     return build(
         outcome=outcome,
         outcome_of_evictions=outcome,
-        left_short=tuple(effect for effect in left_short if effect.workload != outcome.workload),
+        bystander_effects=tuple(
+            effect for effect in left_short if effect.workload != outcome.workload
+        ),
         victim_table=victims.table,
         victim_rows=victims.table_as_rows,
         rows=in_label_order((*reported_rows, *setup.doubt_rows(snapshot), *victims.other_rows)),

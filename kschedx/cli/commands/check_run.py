@@ -225,7 +225,7 @@ class CheckRun(Record, dict=True):
             return False
         for file in files:
             # A pre-commit hook names single files, and skips those that are not plain manifests.
-            # A file is `is_from_folder_or_archive` if it was found in a folder, and not named by
+            # A file `is_from_folder_or_archive` if it was found in a folder, and not named by
             # the user.
             may_be_skipped = self.skips_others and not file.is_from_folder_or_archive
             if file.name != STDIN_NAME and not may_be_skipped and needs_rendering(file):
@@ -382,7 +382,7 @@ class CheckRun(Record, dict=True):
         """
         if not all(manifests.nothing_to_check for manifests in inputs):
             return
-        unrendered = [item for manifests in inputs for item in manifests.unrendered_folders]
+        unrendered = [item for manifests in inputs for item in manifests.unrendered]
         if unrendered:
             raise self._error_for_unrendered(unrendered)
         if not (self.allow_empty or any(map(_has_refused_gitops_object, inputs))):

@@ -5,7 +5,7 @@ hooks, and what could not be read. `read_manifests` and `manifests_of` make it f
 
 A *plain* manifest can be applied as it is. A chart, a kustomization or a file with Flux's
 ${VARIABLES} must be *rendered* first, which this module does not do: it lists them in
-`Manifests.unrendered_folders`, and accepts objects that were rendered elsewhere.
+`Manifests.unrendered`, and accepts objects that were rendered elsewhere.
 """
 
 from __future__ import annotations
@@ -110,7 +110,7 @@ class Manifests(Record, dict=True):
     custom_resources: tuple[OtherResource, ...] = ()
     """Custom resources of unknown kinds that make pods or scale a workload."""
     notes: tuple[str, ...] = ()
-    unrendered_folders: tuple[Unrendered, ...] = ()
+    unrendered: tuple[Unrendered, ...] = ()
     """Folders whose manifests are not known until a tool renders them."""
     skipped_inputs: tuple[SkippedInput, ...] = ()
     """Objects and files that were skipped although they may create pods."""
@@ -510,7 +510,7 @@ def _build_manifests(
             )
             for file in with_variables:
                 unrendered.append(Unrendered(WITH_VARIABLES, file.name, Source(file.name, 1, 1)))
-            return replace(manifests, unrendered_folders=tuple(unrendered))
+            return replace(manifests, unrendered=tuple(unrendered))
     rendered_by_file: dict[str, list[bytes]] = {}
     builder.is_rendered = True
     for document in rendered:
@@ -522,7 +522,7 @@ def _build_manifests(
         written,
         custom_resources=tuple(builder.custom.values()),
         notes=tuple(note for note in written.notes if note not in written.warnings),
-        unrendered_folders=tuple(unrendered),
+        unrendered=tuple(unrendered),
         skipped_inputs=(
             *builder.patches,
             *(

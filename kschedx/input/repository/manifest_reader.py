@@ -6,7 +6,7 @@ no manifest is reported, either as `SkippedInput` (not checked, such as an encry
 `Unrendered` (an error, such as a chart that fails). An error that the base has too is not blamed on
 the change.
 
-`Manifests` keeps the first kind in `skipped_inputs`, and the second in `unrendered_folders`. An
+`Manifests` keeps the first kind in `skipped_inputs`, and the second in `unrendered`. An
 `Unrendered` whose `tool` is FILE is one invalid file, and its `folder` is then the path of that
 file. Its `failure_reason` is empty if rendering was not tried.
 """
@@ -105,24 +105,20 @@ class ManifestReader:
 
         An error of `new` that the base has too is turned into a report of something not checked.
         """
-        base = self._read_base(cluster, new.unrendered_folders, around)
+        base = self._read_base(cluster, new.unrendered, around)
         old_failures = [
-            failure
-            for failure in new.unrendered_folders
-            if any(map(failure.fails_like, base.unrendered_folders))
+            failure for failure in new.unrendered if any(map(failure.fails_like, base.unrendered))
         ]
         unchanged_files = set(self._unchanged_plain_files(cluster))
         unread = (*new.skipped_inputs, *map(_unread_for_old_failure, old_failures))
         new = replace(
             new,
-            unrendered_folders=tuple(
-                failure for failure in new.unrendered_folders if failure not in old_failures
-            ),
+            unrendered=tuple(failure for failure in new.unrendered if failure not in old_failures),
             skipped_inputs=tuple(
                 skipped for skipped in unread if skipped.name not in unchanged_files
             ),
         )
-        return new, replace(base, unrendered_folders=())
+        return new, replace(base, unrendered=())
 
     def broken_values(self, roots: Sequence[RenderedRoot]) -> Iterator[Unrendered]:
         """Yield an error for each invalid file of values that no build reads.
@@ -176,7 +172,7 @@ class ManifestReader:
             left_out.update(_objects_lost_in_new_gaps(part))
         manifests = self._read_builds(builds, (), around, without=left_out)
         written = replace(manifests.all_objects, warnings=self._warnings_on_base(manifests, builds))
-        failures = (*manifests.unrendered_folders, *self._failures_of_base(cluster))
+        failures = (*manifests.unrendered, *self._failures_of_base(cluster))
         deployers = _with_deletion_rules(manifests.deployers, cluster)
         # A removed Kustomization is dropped, as its objects already show what its deletion does.
         removed = set(_removed_kustomizations(cluster))
@@ -186,7 +182,7 @@ class ManifestReader:
         return replace(
             manifests,
             all_objects=written,
-            unrendered_folders=failures,
+            unrendered=failures,
             deployers=deployers,
             documents=documents,
         )
@@ -197,7 +193,7 @@ class ManifestReader:
         """Return one warning that names the builds of the base without output; none if all ran."""
         names = [
             f"{failure.tool} {failure.folder}"
-            for failure in base.unrendered_folders
+            for failure in base.unrendered
             if failure.tool != FILE
         ]
         for rendering, name in builds:
@@ -205,7 +201,7 @@ class ManifestReader:
                 names.append(str(shown_name(self._repository, name)))
         if not names:
             return ()
-        all_were_tried = all(failure.failure_reason for failure in base.unrendered_folders)
+        all_were_tried = all(failure.failure_reason for failure in base.unrendered)
         verb = "cannot be" if all_were_tried else "was not"
         return (f"the base of {join_names(names)} {verb} rendered, so it counts as empty",)
 
@@ -283,7 +279,7 @@ class ManifestReader:
             rendered_gitops_objects=gitops_objects_of(builds, self._repository, self._namespace),
             deployers=deployers,
             skipped_inputs=(*manifests.skipped_inputs, *unread),
-            unrendered_folders=(*manifests.unrendered_folders, *unrendered),
+            unrendered=(*manifests.unrendered, *unrendered),
             all_objects=replace(manifests.all_objects, warnings=warnings),
         )
 

@@ -11,10 +11,9 @@ from typing import Final
 
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.new_nodes.more_room import RoomSearch, SimulationEnding
-from kschedx.advice.trials.goal import GoalSearch
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import ProposedEdits
-from kschedx.advice.trials.simulated_edits import SimulatedEdits
 from kschedx.changes.detection.runs import drain_in
 from kschedx.changes.scenarios.pending_pod import pending_summary
 from kschedx.diagnosis.evidence import Evidence

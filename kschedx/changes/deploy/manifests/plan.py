@@ -104,11 +104,9 @@ class UncheckedInput(Record):
             for item in manifests.custom_resources
             if item.makes_pods and item.value not in in_base
         ]
-        unrendered_base = (
-            () if base is None or manifests.unrendered_folders else base.unrendered_folders
-        )
+        unrendered_base = () if base is None or manifests.unrendered else base.unrendered
         return cls(
-            manifests.unrendered_folders,
+            manifests.unrendered,
             manifests.skipped_inputs,
             custom_resources,
             unrendered_base,

@@ -250,9 +250,10 @@ class RolloutSummarizer(Record, dict=True):
             e.facts["refusal"] for e in self.rollout.events_caused_by_change if e.code == "quota"
         ]
         if refusals and (counts["quota"] or counts["backoff"]):
+            refusal = refusals[0]
             yield Row(
                 Label.QUOTA,
-                f"ResourceQuota {refusals[0].name} runs out of {refusals[0].resource} at times, "
+                f"ResourceQuota {refusal.object_name} runs out of {refusal.resource} at times, "
                 "which delays new pods",
             )
         elif counts["volume-in-use"]:

@@ -183,7 +183,7 @@ class ClassMissing(ClassDiagnosis):
         "Create the class, or recreate the claim with one that exists. The class of a claim cannot "
         "be changed."
     )
-    fixed_reason = "its claim {name} needs StorageClass {storage_class}, which does not exist"
+    fixed_reason = "its claim {claim_name} needs StorageClass {storage_class}, which does not exist"
     fixed_shared_reason = "its claim needs StorageClass {storage_class}, which does not exist"
 
     storage_class: str

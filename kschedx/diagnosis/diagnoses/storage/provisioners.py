@@ -268,7 +268,7 @@ class ProvisionerAbsent(ClaimDiagnosis):
 
     code = "provisioner-absent"
     helps = "Install the driver, or recreate the claim with a class whose driver runs."
-    fixed_reason = "its claim {name} needs the storage driver {driver}, which no node has"
+    fixed_reason = "its claim {claim_name} needs the storage driver {driver}, which no node has"
     fixed_shared_reason = "its claim needs the storage driver {driver}, which no node has"
 
     storage_class: str

@@ -230,7 +230,7 @@ class ClaimTerminating(ClaimDiagnosis):
         "A deletion cannot be undone. Save the data first, let the deletion finish, and create "
         "the claim again."
     )
-    fixed_reason = "its claim {name} is being deleted"
+    fixed_reason = "its claim {claim_name} is being deleted"
     fixed_shared_reason = "its claim is being deleted"
 
     users: tuple[str, ...]
@@ -318,7 +318,7 @@ class ForeignClaim(ClaimDiagnosis):
 
     code = "foreign-claim"
     helps = "Rename the pod or its volume, or remove the other claim if nobody needs its data."
-    fixed_reason = "claim {name} exists, but was not created for this pod"
+    fixed_reason = "claim {claim_name} exists, but was not created for this pod"
     fixed_shared_reason = "the name for the claim of its ephemeral volume is taken"
 
     owner: str
@@ -351,7 +351,7 @@ class VolumeLost(ClaimDiagnosis):
         "If the disk still exists, create the PersistentVolume again. "
         "Otherwise recreate the claim, and restore its data."
     )
-    fixed_reason = "its claim {name} has lost its volume"
+    fixed_reason = "its claim {claim_name} has lost its volume"
     fixed_shared_reason = "its claim has lost its volume"
 
     volume: str
@@ -388,7 +388,7 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
 
     code = "claim-needs-scheduler"
     helps = "Select the node with a nodeSelector on kubernetes.io/hostname instead of nodeName."
-    fixed_reason = "its claim {name} gets no volume, because the pod sets nodeName"
+    fixed_reason = "its claim {claim_name} gets no volume, because the pod sets nodeName"
     fixed_shared_reason = "it sets nodeName, so its claim gets no volume"
 
     storage_class: str

@@ -92,7 +92,7 @@ def _violations_in(
 @cache
 def _rules_for_type(type_name: str, minor: int) -> list[ValidationRule]:
     rules = *_generated_rules().get(type_name, ()), *RULES.get(type_name, ())
-    return [rule for rule in rules if rule.since <= minor <= rule.until]
+    return [rule for rule in rules if rule.since_minor <= minor <= rule.until_minor]
 
 
 @cache
