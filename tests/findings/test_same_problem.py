@@ -104,6 +104,16 @@ NO_CLASS = {"priorityClassName": "high"}
 HOOK_CHANGES = {
     # The base, a change that leaves its error as it is, and a change that makes it another.
     "request": (requesting(cpu="5"), requesting(cpu="5", **MEMORY), requesting(cpu="6")),
+    "same request in another unit": (
+        requesting(cpu="5"),
+        requesting({"tolerations": [{"key": "gpu", "operator": "Exists"}]}, cpu="5000m"),
+        requesting(GPU_POOL, cpu="5"),
+    ),
+    "request beside a limit": (
+        setup_job(resources={"requests": {"cpu": "5"}, "limits": {"cpu": "6"}}),
+        setup_job(name="other", resources={"requests": {"cpu": "5"}, "limits": {"cpu": "7"}}),
+        setup_job(resources={"requests": {"cpu": "6"}, "limits": {"cpu": "6"}}),
+    ),
     "selector": (
         requesting(GPU_POOL, cpu="1"),
         requesting(GPU_POOL, cpu="2"),

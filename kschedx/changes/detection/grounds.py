@@ -96,4 +96,7 @@ def of_pending_pod(
     """Return the grounds on which a pod gets no node. `shared_cause` has its diagnosis."""
     shortages = evidence.causes.all(InsufficientResource)
     unmet_requests = frozenset((cause.resource, cause.requested) for cause in shortages)
+    if evidence.shortage and unmet_requests:
+        # The pod's other fields leave it some nodes, so a change of them makes no other error.
+        return Grounds.only(shared_cause, unmet_requests)
     return Grounds((shared_cause, unmet_requests), (*at_fault, *_PLACEMENT), is_complete=True)
