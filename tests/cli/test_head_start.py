@@ -27,7 +27,7 @@ KUBECONFIG = {
 class Server:
     """Lists 100 pods in several blocks. One of their 10 nodes is gone."""
 
-    shown = "context test"
+    display_name = "context test"
 
     def __init__(self, *, breaks_off: bool) -> None:
         self._items = list(large.cluster(nodes=10, pods=100))

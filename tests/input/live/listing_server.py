@@ -32,7 +32,7 @@ def matches(item: Raw, selector: str) -> bool:
 class ListingServer:
     """Records its requests. The short name of a kind is its first three letters."""
 
-    shown = "context test"
+    display_name = "context test"
 
     def __init__(
         self,

@@ -34,7 +34,7 @@ def groups(name: str, version: str = "v1") -> HttpResponse:
 class Server:
     """Answers by path, in any order; 404 for any other."""
 
-    shown = "context test"
+    display_name = "context test"
 
     def __init__(self, answers: Mapping[str, HttpResponse]) -> None:
         self._answers = answers

@@ -37,7 +37,7 @@ Scripted = HttpResponse | NoAnswerError
 class Script:
     """Returns its answers in order and records the requests."""
 
-    shown = "context test"
+    display_name = "context test"
 
     def __init__(self, *answers: Scripted) -> None:
         self._answers = list(answers)
