@@ -64,7 +64,7 @@ def test_pending_pods_without_ephemeral_volumes_are_not_checked_for_claims(tmp_p
 
     calls = calls_for_loss_of_zone(tmp_path, [*nodes_in_zones(3), *quota, *web, *waiting])
 
-    assert calls["allowed_ephemeral_claims"] == calls["World.create"] > 0
+    assert calls["allowed_ephemeral_claims"] == calls["World.create_pod"] > 0
 
 
 def test_spread_rule_is_checked_once_for_all_nodes_of_a_zone(tmp_path):
