@@ -136,7 +136,7 @@ def is_as_good(outcome, goal):
 def losses(outcome):
     """Return the number of pods that a drain leaves Pending, or of jobs that Kueue evicts."""
     if outcome.drain:
-        return sum(len(each.pending) for each in outcome.drain.workloads)
+        return sum(len(each.pending_replacements) for each in outcome.drain.workloads)
     return len(outcome.queue.evicted) if outcome.queue else 0
 
 
