@@ -181,6 +181,17 @@ def test_a_new_pod_may_be_created_after_the_scheduler_has_tried_the_waiting_ones
     assert bound == [["default/late"], ["default/hungry", "default/late"]]
 
 
+def test_a_new_pod_may_wait_for_room_that_a_later_step_frees() -> None:
+    """It fits only where the second old pod stops, and is by then ahead of its replacement."""
+    nodes = node("n0", "3500m"), node("n1", "1500m"), node("n2", "2")
+    others = deployment("web", "1500m", "n0"), deployment("api", "1", "n0")
+    report = _report(cluster(*nodes, deployment("db", "1", "n0", "n1", "n2"), *others))
+
+    assert report.outcome is RolloutOutcome.AT_RISK
+    assert report.new_pod is not None
+    assert report.new_pod.pod == "default/web-new"
+
+
 def test_fixes_are_tested_with_the_new_pod() -> None:
     report = _report(cluster(*CROWDED, FULL), with_fixes=True)
 

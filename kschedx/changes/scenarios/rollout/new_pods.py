@@ -9,7 +9,7 @@ an existing workload that can still create one. It must fit no node before the r
 can only get capacity that the rollout frees.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from itertools import islice
 from typing import Final
 from weakref import WeakKeyDictionary
@@ -152,6 +152,7 @@ def search_blocking_pod(
     if extra:
         harmful_cases, found_all = _HarmfulPodSearch(simulated).search(extra)
     cases = harmful_cases[:MAX_SIMULATED_CASES]
+    cases += _earlier_arrivals(cases, simulated)[: MAX_SIMULATED_CASES - len(cases)]
     for run_count, (workload, stopping_key) in enumerate(cases, 1):
         pod = extra[workload]
         run = replace(simulated.rollout, extra_pods_by_trigger={stopping_key: pod.pod}).simulate()
@@ -160,9 +161,26 @@ def search_blocking_pod(
             new_pod = NewPod(pod.key, str(workload), stopping_key, pod.priority, needs, workload)
             search = ArrivalSearch(len(extra), run_count, complete=False, bound=MAX_SIMULATED_CASES)
             return search, new_pod, run
-    complete = found_all and len(harmful_cases) <= MAX_SIMULATED_CASES
+    case_count = len(harmful_cases) + len(_earlier_arrivals(harmful_cases, simulated))
+    complete = found_all and case_count <= MAX_SIMULATED_CASES
     search = ArrivalSearch(len(extra), len(cases), complete=complete, bound=MAX_SIMULATED_CASES)
     return search, None, simulated
+
+
+def _earlier_arrivals(
+    cases: Sequence[tuple[Owner, str]], simulated: SimulatedRollout
+) -> list[tuple[Owner, str]]:
+    """Return further cases, in which the pods of `cases` come when the first old pod stops.
+
+    A Deployment creates a replacement before the old pod has stopped, so a pod that comes at that
+    stop is behind it in the queue. One that came earlier and has waited for room is ahead of it.
+    """
+    world = simulated.world
+    stops = [old.key for old, _ in world.freed if world.store.workload_of(old) == simulated.owner]
+    # A replacement with the old pod's name is created only after that pod has stopped.
+    reused_keys = {live.key for live in simulated.pods}
+    earlier = dict.fromkeys((owner, stops[0]) for owner, key in cases if key not in reused_keys)
+    return [case for case in earlier if case not in cases]
 
 
 class _HarmfulPodSearch:
