@@ -151,8 +151,8 @@ def search_blocking_pod(
     found_all = True
     if extra:
         harmful_cases, found_all = _HarmfulPodSearch(simulated).search(extra)
+        harmful_cases += _earlier_arrivals(harmful_cases, simulated)
     cases = harmful_cases[:MAX_SIMULATED_CASES]
-    cases += _earlier_arrivals(cases, simulated)[: MAX_SIMULATED_CASES - len(cases)]
     for run_count, (workload, stopping_key) in enumerate(cases, 1):
         pod = extra[workload]
         run = replace(simulated.rollout, extra_pods_by_trigger={stopping_key: pod.pod}).simulate()
@@ -161,8 +161,7 @@ def search_blocking_pod(
             new_pod = NewPod(pod.key, str(workload), stopping_key, pod.priority, needs, workload)
             search = ArrivalSearch(len(extra), run_count, complete=False, bound=MAX_SIMULATED_CASES)
             return search, new_pod, run
-    case_count = len(harmful_cases) + len(_earlier_arrivals(harmful_cases, simulated))
-    complete = found_all and case_count <= MAX_SIMULATED_CASES
+    complete = found_all and len(harmful_cases) <= MAX_SIMULATED_CASES
     search = ArrivalSearch(len(extra), len(cases), complete=complete, bound=MAX_SIMULATED_CASES)
     return search, None, simulated
 
