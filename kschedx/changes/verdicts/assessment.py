@@ -65,13 +65,18 @@ class Assessment(Record):
     """What no simulation can show, such as that a new image works."""
     unlisted_doubts: Hidden[tuple[Doubt, ...]] = ()
     """Further doubts, which the answer leaves out because they read like one of `doubts`."""
+    unlisted_refusals: Hidden[tuple[Risk, ...]] = ()
+    """The further refused fields of a workload. Of all its refusals, `risks` has only the first."""
 
     @classmethod
     def of(cls, risks: Iterable[Risk], doubts: Iterable[Doubt] = ()) -> Self:
         """Return an assessment with the worst risks first, and without repeated risks or doubts."""
         by_key: dict[RiskKey, Risk] = {}
+        further_refusals: list[Risk] = []
         for risk in sorted(risks, key=lambda risk: risk.sort_key):
-            by_key.setdefault(risk.key, risk)
+            listed = by_key.setdefault(risk.key, risk)
+            if risk.refused_fields and risk.refused_fields != listed.refused_fields:
+                further_refusals.append(risk)
         distinct_doubts: dict[DoubtKey, Doubt] = {}
         by_message: dict[str, Doubt] = {}
         # Doubts on whether the change completes come before those on whether it is safe.
@@ -80,7 +85,12 @@ class Assessment(Record):
             by_message.setdefault(doubt.message, doubt)
         listed_keys = {doubt.key for doubt in by_message.values()}
         unlisted = tuple(doubt for key, doubt in distinct_doubts.items() if key not in listed_keys)
-        return cls(tuple(by_key.values()), tuple(by_message.values()), unlisted_doubts=unlisted)
+        return cls(
+            tuple(by_key.values()),
+            tuple(by_message.values()),
+            unlisted_doubts=unlisted,
+            unlisted_refusals=tuple(further_refusals),
+        )
 
     @classmethod
     def of_issues(cls, issues: Collection[Issue]) -> Self:
@@ -115,7 +125,7 @@ class Assessment(Record):
     @property
     def all_issues(self) -> tuple[Issue, ...]:
         """The risks and doubts by which two assessments are compared, whatever their words."""
-        return *self.risks, *self.all_doubts
+        return *self.risks, *self.unlisted_refusals, *self.all_doubts
 
     @property
     def reason(self) -> str:
