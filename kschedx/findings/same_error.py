@@ -14,17 +14,19 @@ from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.findings.findings import Finding
 from kschedx.input.files.manifests import Manifests
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import FieldPath, Where
 
 _CONTENT: Final = frozenset({"image", "command", "args", "env", "envFrom", "labels", "annotations"})
 """The fields that ordinary changes touch. They count only for an error that names them."""
 _SIZE: Final = frozenset({"replicas", "resources"})
 """Further such fields, unless the error is that pods are not created or scheduled."""
-_POLICY_KINDS: Final = frozenset(
-    {"LimitRange", "PriorityClass", "ResourceQuota", "RuntimeClass", "StorageClass"}
-    | {"ClusterQueue", "LocalQueue", "Queue", "ResourceFlavor"}
+_CLUSTER_POLICY_KINDS: Final = frozenset(
+    {"ClusterQueue", "PriorityClass", "Queue", "ResourceFlavor", "RuntimeClass", "StorageClass"}
 )
-"""The kinds whose objects set the rules for others."""
+"""The kinds whose objects set the rules for others in all namespaces."""
+_NAMESPACE_POLICY_KINDS: Final = frozenset({"LimitRange", "LocalQueue", "ResourceQuota"})
+"""The kinds whose objects set the rules for others in their own namespace."""
 
 
 class ErrorComparison(Record):
@@ -68,8 +70,17 @@ def _inputs_of(error: Finding, plan: ApplyPlan) -> Iterator[object]:
     yield {
         (kind, namespace, name): _without(ignored, manifest.value)
         for (kind, namespace, name), manifest in manifests.documents.items()
-        if (kind, namespace, name) == error.object.as_tuple or manifest.kind in _POLICY_KINDS
+        if (kind, namespace, name) == error.object.as_tuple
+        or _sets_rules_for(error.object, manifest.kind, namespace)
     }
+
+
+def _sets_rules_for(subject: ObjectName, kind: str, namespace: str) -> bool:
+    """Return whether an object of this kind in this namespace can be a policy for `subject`."""
+    if kind in _NAMESPACE_POLICY_KINDS:
+        # An error of an object without a namespace may concern the pods of any namespace.
+        return subject.namespace in (namespace, "")
+    return kind in _CLUSTER_POLICY_KINDS
 
 
 def _values_of(field: SuspectField, error: Finding, manifests: Manifests) -> Iterator[Any]:

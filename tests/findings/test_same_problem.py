@@ -74,6 +74,10 @@ def setup_job(pod=None, **container):
     return document("batch/v1", "Job", metadata, spec={"template": {"spec": spec}})
 
 
+def ordinary_job(**container):
+    return setup_job(**container).replace("argocd.argoproj.io/hook", "phase")
+
+
 def requesting(pod=None, **amounts):
     return setup_job(pod, resources={"requests": amounts})
 
@@ -179,6 +183,34 @@ def test_refusal_of_a_hook_is_inherited_only_with_the_same_amounts(base, unrelat
     assert "the base has this error too" in inherited.out
 
 
+@needs_git
+@pytest.mark.parametrize(("namespace", "code"), [("other", 0), ("prod", 1)])
+def test_changed_policy_makes_an_error_new_only_in_its_own_namespace(namespace, code):
+    def quota(pods):
+        metadata = {"name": "rules", "namespace": namespace}
+        return document("v1", "ResourceQuota", metadata, spec={"hard": {"pods": pods}})
+
+    write({"../cluster.yaml": COMPLETE + node("a")})
+    commit({"all.yaml": quota("10") + probed(0)})
+    write({"all.yaml": quota("20") + probed(0)})
+
+    assert check(".", "--base-ref=HEAD").code == code
+
+
+def test_correction_of_one_workload_is_not_offered_for_the_second_refusal_of_another():
+    variables = [{"name": name, "value": "1"} for name in ("A=B", "C=D")]
+    twice_invalid = ordinary_job(env=variables).replace('"prod"', '"other"')
+    misspelt = ordinary_job(ports=[{"containerPort": 80, "protocol": "udp"}])
+    write({"cluster.yaml": COMPLETE + node("a"), "a.yaml": twice_invalid, "b.yaml": misspelt})
+
+    answer = json.loads(ask("check", "a.yaml", "b.yaml", "-f", "cluster.yaml", "-o", "json").out)
+
+    assert [
+        (each["object"]["namespace"], each["field"]["place"]["file"], "UDP" in str(each["fixes"]))
+        for each in answer["findings"]
+    ] == [("other", "a.yaml", False), ("other", "a.yaml", False), ("prod", "b.yaml", True)]
+
+
 def database(**spec):
     return workload("StatefulSet", "db", 1, "1", workload_spec=spec)
 
@@ -230,14 +262,11 @@ def test_refused_change_is_inherited_if_the_pods_of_its_workload_change():
 
 @needs_git
 def test_refused_template_of_a_job_is_inherited_only_if_the_same_parts_change():
-    def job(**container):
-        return setup_job(**container).replace("argocd.argoproj.io/hook", "phase")
-
-    write({"../cluster.yaml": COMPLETE + node("a") + job()})
-    commit({"all.yaml": job(resources={"requests": {"cpu": "1"}})})
+    write({"../cluster.yaml": COMPLETE + node("a") + ordinary_job()})
+    commit({"all.yaml": ordinary_job(resources={"requests": {"cpu": "1"}})})
 
     def exit_code(**container):
-        write({"all.yaml": job(resources={"requests": {"cpu": "2"}}, **container)})
+        write({"all.yaml": ordinary_job(resources={"requests": {"cpu": "2"}}, **container)})
         return check(".", "--base-ref=HEAD").code
 
     assert (exit_code(), exit_code(image="setup:2")) == (0, 1)
