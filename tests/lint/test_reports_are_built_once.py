@@ -9,11 +9,12 @@ The search goes by names and annotations, not by inferred types.
 
 import ast
 import re
-from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
 import pytest
+
+from tests.lint.functions import functions_in
 
 PACKAGE = Path(__file__).parents[2] / "kschedx"
 LAYERS_WITH_REPORTS = ("answers", "cli", "output")
@@ -35,15 +36,6 @@ WORK_LIMIT = {"answers/question/limited.py: with_work_limit"}
 ALLOWED = VIEWS | WORK_LIMIT
 
 
-def functions_in(node: ast.Module | ast.ClassDef) -> Iterator[tuple[str, ast.FunctionDef]]:
-    """Yield each function with the name of its class, which is empty outside of a class."""
-    for child in node.body:
-        if isinstance(child, ast.FunctionDef):
-            yield getattr(node, "name", ""), child
-        elif isinstance(child, ast.ClassDef):
-            yield from functions_in(child)
-
-
 def is_report_type(annotation: ast.expr | None) -> bool:
     return annotation is not None and bool(REPORT_TYPE.match(ast.unparse(annotation).strip("'")))
 
@@ -58,8 +50,9 @@ def is_report(value: ast.expr, report_names: set[str]) -> bool:
     return False
 
 
-def copies_report(class_name: str, function: ast.FunctionDef) -> bool:
-    report_names = {"self"} if REPORT_TYPE.fullmatch(class_name) else set()
+def copies_report(qualified_name: str, function: ast.FunctionDef) -> bool:
+    classes = qualified_name.split(".")[:-1]
+    report_names = {"self"} if any(map(REPORT_TYPE.fullmatch, classes)) else set()
     copied = []
     for node in ast.walk(function):
         match node:
@@ -73,7 +66,7 @@ def copies_report(class_name: str, function: ast.FunctionDef) -> bool:
 def copiers_in(source: str) -> list[str]:
     """Return the names of the functions that pass a report to `replace`."""
     functions = functions_in(ast.parse(source))
-    return [body.name for class_name, body in functions if copies_report(class_name, body)]
+    return [body.name for name, body in functions if copies_report(name, body)]
 
 
 @cache

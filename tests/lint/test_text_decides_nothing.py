@@ -10,11 +10,12 @@ It also finds each search for a phrase, such as "does not exist", in a text of u
 
 import ast
 import re
-from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
 import pytest
+
+from tests.lint.functions import functions_in
 
 PACKAGE = Path(__file__).parents[2] / "kschedx"
 DECIDING_LAYERS = ("advice", "answers", "changes", "diagnosis", "findings")
@@ -175,14 +176,6 @@ def reads_text(node: ast.AST) -> bool:
             fields = (field for value in filter(None, returned) for field in ast.walk(value))
             return any(has_own_words(field) or is_text_of_self(field) for field in fields)
     return False
-
-
-def functions_in(node: ast.Module | ast.ClassDef) -> Iterator[tuple[str, ast.FunctionDef]]:
-    for child in node.body:
-        if isinstance(child, ast.FunctionDef):
-            yield child.name, child
-        elif isinstance(child, ast.ClassDef):
-            yield from ((f"{child.name}.{name}", method) for name, method in functions_in(child))
 
 
 def readers_in(tree: ast.Module) -> list[str]:
