@@ -215,6 +215,30 @@ def database(**spec):
     return workload("StatefulSet", "db", 1, "1", workload_spec=spec)
 
 
+@pytest.mark.parametrize(
+    ("changes", "notes"),
+    [
+        ({}, ["", ""]),
+        ({"podManagementPolicy": "Parallel"}, ["", "spec.podManagementPolicy"]),
+        ({"minReadySeconds": -1}, ["spec.minReadySeconds", "spec.minReadySeconds"]),
+    ],
+    ids=["no other refusal", "another immutable field", "an invalid value"],
+)
+def test_fix_for_one_refusal_names_the_refused_fields_that_it_leaves(changes, notes):
+    write({"base.yaml": database(serviceName="a")})
+    write({"new.yaml": database(serviceName="b", **changes)})
+
+    answer = ask("check", "new.yaml", "--base", "base.yaml", "--no-cluster", "-o", "json")
+
+    findings = json.loads(answer.out)["findings"]
+    recreate, keep = next(each["fixes"] for each in findings if each["about"] == "spec.serviceName")
+    assert keep["action"] == "Keep the old value"
+    assert [
+        "".join(row["text"].partition("you must also correct ")[2] for row in fix["rows"])
+        for fix in (recreate, keep)
+    ] == notes
+
+
 def priority_class(value):
     return document("scheduling.k8s.io/v1", "PriorityClass", {"name": "high"}, value=value)
 
