@@ -117,9 +117,15 @@ def _blame_corrected_field(
     if corrected.corrected_parts:
         # A correction may be for several objects and issues. Prefer a field of this one.
         at_fault = FaultLocation(issue, result)
+        suspect_paths = {suspect.path for suspect in suspects}
         part = min(
             corrected.corrected_parts,
-            key=lambda part: (part.object_name != origin.object, not at_fault.is_touched_by(part)),
+            key=lambda part: (
+                part.object_name != origin.object,
+                not at_fault.is_touched_by(part),
+                # `at_fault` does not tell the items of a list apart, such as two containers.
+                not part.path or _as_suspect_field(part).path not in suspect_paths,
+            ),
         )
         # Each of several obstacles points at its own culprit already.
         risks = (risk for risk in result.assessment.risks if risk.workload == origin.object)

@@ -184,7 +184,7 @@ class FindingPlaces:
         return replace(fix, notes=tuple(notes))
 
     def _changed_lines(self, stages: Sequence[FileEdits]) -> Iterator[str]:
-        """Yield a place such as "a.yaml:12" for each file that each stage of the edits changes."""
+        """Yield a place such as "a.yaml:12" for each run of lines that a stage of edits changes."""
         for earlier, later in pairwise((_NO_EDITS, *stages)):
             for file in later:
                 if later[file] == earlier.get(file):
@@ -193,16 +193,22 @@ class FindingPlaces:
                     self._origins.file_text(file, edits).splitlines()
                     for edits in (_NO_EDITS, earlier, later)
                 )
-                line = _line_in_original(original, old, _first_changed_line(old, new))
-                yield f"{self._origins.repository.display_path(file)}:{line}"
+                for number in _starts_of_changes(old, new):
+                    line = _line_in_original(original, old, number)
+                    yield f"{self._origins.repository.display_path(file)}:{line}"
 
 
-def _first_changed_line(old_lines: Sequence[str], new_lines: Sequence[str]) -> int:
-    """Return the number of the first line that differs; the last if lines are only appended."""
-    for number, (old, new) in enumerate(zip(old_lines, new_lines, strict=False), start=1):
-        if old != new:
-            return number
-    return max(1, min(len(old_lines), len(new_lines)))
+def _starts_of_changes(old_lines: Sequence[str], new_lines: Sequence[str]) -> list[int]:
+    """Return the number of the first line of each run of lines that differ.
+
+    If lines are only appended, that is the last line.
+    """
+    pairs = enumerate(zip(old_lines, new_lines, strict=False), start=1)
+    differing = {number for number, (old, new) in pairs if old != new}
+    starts = sorted(number for number in differing if number - 1 not in differing)
+    if len(old_lines) != len(new_lines):
+        del starts[1:]  # later lines may only have moved
+    return starts or [max(1, min(len(old_lines), len(new_lines)))]
 
 
 def _line_in_original(original: Sequence[str], edited: Sequence[str], number: int) -> int:

@@ -131,3 +131,19 @@ def test_a_fix_for_two_objects_names_the_line_of_each_and_its_own_first():
 
     places = {each["object"]["name"]: texts_of(each["fixes"][0], "In git")[0] for each in findings}
     assert places == {"web": f"change {web} and {api}", "api": f"change {api} and {web}"}
+
+
+def test_the_same_mistake_in_two_containers_gets_the_line_of_each():
+    web = workload(container={"imagePullPolicy": "always"})
+    containers = web["spec"]["template"]["spec"]["containers"]
+    containers.append({**containers[0], "name": "side"})
+    text = as_yaml(web)
+    write(KUSTOMIZATION | {"app/all.yaml": text})
+    first, second = (n for n, line in enumerate(text.splitlines(), 1) if "always" in line)
+
+    findings = report(".", "--no-cluster")["findings"]
+
+    assert [each["field"]["place"]["line"] for each in findings] == [first, second]
+    assert texts_of(findings[0]["fixes"][0], "In git") == [
+        f"change app/all.yaml:{first} and app/all.yaml:{second}"
+    ]
