@@ -23,7 +23,7 @@ from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.manifests.removals import UnknownRemovals
 from kschedx.changes.deploy.manifests.simulated import ManifestApply, SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target, workloads_of
-from kschedx.changes.detection.facts import HarmByApply
+from kschedx.changes.detection.facts import HarmByApply, PodsNotCreated
 from kschedx.changes.detection.manifests import assess_manifests
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
@@ -131,7 +131,7 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
     is_cluster_assumed = lacks_node or bool(
         search and search.applied and search.applied.before.invented_node_count
     )
-    if finding.topic is RiskTopic.POD_REFUSED:
+    if finding.topic is RiskTopic.POD_REFUSED or isinstance(finding.facts, PodsNotCreated):
         # A quota or a level of Pod Security is never assumed, but comes from the manifests.
         is_cluster_assumed = False
     if finding.facts or corrected or lacks_node:

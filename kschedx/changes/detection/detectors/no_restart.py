@@ -123,6 +123,16 @@ def _failing_cron_job_runs(change: ChangeResult) -> Iterator[Risk]:
         yield replace(risk, shared_cause=why.shared_cause)
 
 
+def risk_of_refused_next_hook(refused: RiskOrigin) -> Risk:
+    """Return the risk of a hook that runs before the change, and whose pods are refused later."""
+    headline = (
+        f"{refused.object} still runs as a hook in this deploy, "
+        "but the API server would refuse its pods in the next one"
+    )
+    origin = replace(refused, headline=headline, about=NEXT_ROLLOUT, cause=())
+    return Risk.of(RiskCode.NO_RESTART, RiskTopic.MAY_STOP, origin)
+
+
 def _refused_next_pods(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each unchanged, running workload whose next pod would be refused.
 

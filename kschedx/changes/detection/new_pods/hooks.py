@@ -13,12 +13,20 @@ from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.phases import hook_groups, phase_of_hooks
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.detection import suspects
+from kschedx.changes.detection.detectors.no_restart import risk_of_refused_next_hook
 from kschedx.changes.detection.facts import HookBeforeClaim
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
 from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
-from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic, origin_of, with_origin_fields
+from kschedx.changes.verdicts.risk import (
+    Issue,
+    Risk,
+    RiskTopic,
+    origin_of,
+    with_origin_fields,
+)
 from kschedx.input.files.hooks import Hook
+from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.wording.references import ObjectName
@@ -36,8 +44,39 @@ def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
             yield from _issues_after_manifests(analysis, hooks)
             continue
         hook_by_name = {ObjectName.of(hook.item): hook for hook in hooks}
-        for issue in _simulate_group(analysis, plan.before, hooks):
+        issues = _simulate_group(analysis, plan.before, hooks)
+        for issue in issues:
             yield _blame_later_claim(issue, hook_by_name[origin_of(issue).object], plan)
+        failing = {origin_of(issue).object for issue in issues if isinstance(issue, Risk)}
+        running = [hook for name, hook in hook_by_name.items() if name not in failing]
+        yield from _refusals_in_next_deploy(analysis, running)
+
+
+def _refusals_in_next_deploy(analysis: NewPodAnalysis, hooks: Sequence[Hook]) -> Iterator[Risk]:
+    """Yield a risk for each hook that runs before the manifests, and that they would then refuse.
+
+    For example, a lower maximum of a LimitRange is applied only after the hook has run. So this
+    deploy completes, and the next one stops at the hook.
+    """
+    applied = analysis.applied
+    events_of = applied.plan.manifests.hook_rules.trigger_events
+    recurring = [
+        hook
+        for hook in hooks
+        if hook.event != "pre-install" or "pre-upgrade" in events_of(hook.item)
+    ]
+    if not recurring:
+        return
+    # The rollouts take time to simulate, and only a quota counts their pods.
+    has_quota = any(
+        applied.after.in_namespace(ResourceQuota, hook.item.namespace) for hook in recurring
+    )
+    deployed = applied.with_rollouts.after if has_quota else applied.after
+    first_refusals: dict[ObjectName, RiskOrigin] = {}
+    for issue in _simulate_group(analysis, deployed, recurring):
+        if isinstance(issue, Risk) and issue.topic is RiskTopic.POD_REFUSED:
+            first_refusals.setdefault(origin_of(issue).object, origin_of(issue))
+    yield from map(risk_of_refused_next_hook, first_refusals.values())
 
 
 def _blame_later_claim(issue: Issue, hook: Hook, plan: ApplyPlan) -> Issue:
