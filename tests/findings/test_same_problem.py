@@ -239,6 +239,22 @@ def test_fix_for_one_refusal_names_the_refused_fields_that_it_leaves(changes, no
     ] == notes
 
 
+def test_fix_that_replaces_an_object_serves_all_its_immutable_fields():
+    def storage_class(**fields):
+        return document("storage.k8s.io/v1", "StorageClass", {"name": "fast"}, **fields)
+
+    write({"base.yaml": storage_class(provisioner="a.example", reclaimPolicy="Delete")})
+    write({"new.yaml": storage_class(provisioner="b.example", reclaimPolicy="Retain")})
+
+    answer = ask("check", "new.yaml", "--base=base.yaml", "--no-cluster", "--allow-empty", "-ojson")
+
+    fixes = json.loads(answer.out)["findings"][-1]["fixes"]
+    assert {fix["action"].split()[0]: "must also correct" in str(fix) for fix in fixes} == {
+        "Delete": False,
+        "Keep": True,
+    }
+
+
 def priority_class(value):
     return document("scheduling.k8s.io/v1", "PriorityClass", {"name": "high"}, value=value)
 

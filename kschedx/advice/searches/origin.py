@@ -12,8 +12,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.deletions import RecreatePods
-from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, WorkAroundRefusal
-from kschedx.advice.edits.rollback import CorrectChange
+from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import FixSearch, KnownFixes, advise
@@ -24,21 +23,18 @@ from kschedx.advice.remedies.corrections.refused_fields import (
 from kschedx.advice.searches.check_input import AssumedClusterSearch
 from kschedx.advice.searches.corrected import SearchWithCorrections
 from kschedx.advice.searches.origin_cache import OriginCache
+from kschedx.advice.searches.other_refusals import with_note_on_other_refusals
 from kschedx.advice.searches.wrappers import WrappedContext, WrappedSearch
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
-from kschedx.base.words import join_few_names
 from kschedx.changes.detection.facts import BudgetNeverAllows, MistypedValue, RefusedChange
-from kschedx.changes.detection.refusals.fields import invalid_fields, refused_fields
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import pods_of
-from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
     from kschedx.advice.remedies.corrections.corrected import CorrectionResult
-    from kschedx.changes.deploy.manifests.plan import ApplyPlan
     from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 
 _ONE_EVICTION: Final = (("maxUnavailable", 1), ("minAvailable", None))
@@ -65,7 +61,7 @@ def fixes_for_origin(
     fixes = advise(search).with_diffs_of(cache.manifests if cache else {})
     if cache and (applied := cache.applied):
         items = (_with_present_ready_count(fix, origin.object, applied) for fix in fixes.items)
-        items = (_with_note_on_other_refusals(fix, origin, applied.plan) for fix in items)
+        items = (with_note_on_other_refusals(fix, origin, applied.plan) for fix in items)
         fixes = replace(fixes, items=tuple(items))
     return fixes
 
@@ -174,25 +170,6 @@ def _fix_for_refused_field(
     return fix_for_refused_field(
         facts.refused_field, cache.workarounds.get(name) if cache else None
     )
-
-
-def _with_note_on_other_refusals(fix: Fix, origin: RiskOrigin, plan: ApplyPlan) -> Fix:
-    """Add a note if the fix's result also needs other refused fields of the object corrected."""
-    edit = fix.edits[0] if fix.edits else None
-    if isinstance(edit, CorrectChange):
-        return fix  # its trial has checked all manifests again, and names what remains
-    is_workaround = isinstance(edit, WorkAroundRefusal)
-    remaining = dict.fromkeys(
-        refused.field
-        for name, refused in (*invalid_fields(plan), *refused_fields(plan))
-        if name == origin.object
-        and refused.field != origin.about
-        and not (is_workaround and refused.has_workaround)
-    )
-    if not remaining:
-        return fix
-    note = f"for this result, you must also correct {join_few_names(list(remaining))}"
-    return fix.with_rows(Row(Label.NOTE, note))
 
 
 def _with_present_ready_count(fix: Fix, name: ObjectName, applied: SimulatedApply) -> Fix:
