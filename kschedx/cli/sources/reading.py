@@ -281,6 +281,8 @@ def _source_name(
     paths = sources.filenames or ()
     files = ["standard input" if path == "-" else Path(path).name or path for path in paths]
     name = printable(join_names(files) or live.access.resolved_context.display_name)
+    if files and snapshot.saved_on and not all(path.startswith("example:") for path in paths):
+        name += f", saved on {snapshot.saved_on}"
     if server.unsupported_version:
         name += f" (untested Kubernetes {server.unsupported_version}, replayed as {server.version})"
     additions = ["your changes"] if sources.with_files or sources.without else []

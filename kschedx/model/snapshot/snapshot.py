@@ -194,6 +194,8 @@ class Snapshot(Record):
 
     Their objects are unknown even if `complete` is True.
     """
+    failed_reads: Mapping[str, str] = field(default_factory=dict)
+    """Why each read has failed for a passing reason, such as a 503, by kind. Not saved."""
     unrequested_kinds: frozenset[str] = frozenset()
     """Kinds that were not looked for, so that `complete` does not apply to them.
 
@@ -220,6 +222,8 @@ class Snapshot(Record):
     version: str | None = None
     """The Kubernetes version that the source states, such as "v1.35.4"."""
     taken_at: str | None = None
+    saved_on: str | None = None
+    """When `kschedx snapshot` read the cluster, as an answer shows it; None for other input."""
     redacted: bool = False
     """Whether names and other strings are replaced by pseudonyms.
 
