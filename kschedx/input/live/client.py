@@ -104,7 +104,7 @@ class ClusterConnection:
         self._via_proxy = f" through the proxy at {_without_user(proxy)}" if proxy else ""
         self._client: Any = _create_client(target, login, proxy)
         self._timeouts = (request_seconds or _CONNECT_SECONDS, request_seconds or _READ_SECONDS)
-        """The timeouts for connecting and for reading. Infinity means no timeout."""
+        """The timeouts for connecting and for the whole response. Infinity means no timeout."""
 
     def __repr__(self) -> str:
         return f"Cluster({self.display_name})"
@@ -370,6 +370,8 @@ def _create_client(
     from kubernetes.client.configuration import Configuration
     from kubernetes.client.rest import RESTClientObject
 
+    from kschedx.input.live.deadline import limit_whole_responses
+
     urllib3.disable_warnings()
     settings: Any = Configuration(
         host=target.cluster_entry.url, proxy="", no_proxy="", retries=False
@@ -394,6 +396,7 @@ def _create_client(
         raise _invalid_proxy_error(target) from None
     # Pass a ready TLS context, because the official client would need the key to stay in a file.
     client.pool_manager.connection_pool_kw["ssl_context"] = context
+    limit_whole_responses(client.pool_manager)
     return client
 
 

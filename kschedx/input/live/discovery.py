@@ -89,10 +89,12 @@ class Discovery(Struct, frozen=True):
     """The groups in an APIGroupDiscoveryList, with their resources."""
 
     @classmethod
-    def parse(cls, body: bytes) -> Self | None:
-        """Decode the response to /apis. Return None if it has no groups, unlike any real server."""
+    def parse(cls, body: bytes) -> Self:
+        """Decode the response to /apis. Raises DecodeError, also if it has no groups."""
         discovery = msgspec.json.decode(body, type=cls)
-        return discovery if discovery.groups or discovery.items else None
+        if not (discovery.groups or discovery.items):
+            raise msgspec.ValidationError("every API server has groups")
+        return discovery
 
     def versions(self, kind: Kind) -> list[str]:
         """Return the versions in which a kind may be served; empty if it is not installed."""

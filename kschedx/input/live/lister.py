@@ -9,24 +9,24 @@ requested with `resourceVersion=0`, as the scheduler does. If the server:
   sent for it. One discovery request shows that there are no such objects.
 * is busy (429) or fails (5xx), the request is repeated after the delay that the server names, or
   after 0.25 s, 0.5 s and so on. A page gets up to 11 attempts, or 3 for a custom kind or Events.
-  Then the kind is not read, which is an error for pods and nodes.
+  Then the kind is not read, which is an error for pods and nodes. Other kinds are recorded in
+  `Lister.failed_reads`, and are an error only for an answer that needs them.
+* sends JSON that is no list, the request is repeated twice, and has then failed in the same way.
 * expires a list before its last page (410), the list starts again, the last time without pages.
 * closes the connection or sends half an answer, the same request is sent again. If the answer was
   long, the list is requested in pages of 500.
-* does not answer within `--request-timeout`, the request is repeated twice. The default is 60 s,
+* does not finish within `--request-timeout`, the request is repeated twice. The default is 60 s,
   and 0 means no limit.
 * is unknown, is not trusted or rejects the credentials, that is an error (exit code 3).
 
-Upstream: client-go tools/pager/pager.go and rest/with_retry.go (v0.35.4).
+Upstream: client-go tools/pager/pager.go (v0.35.4).
 Differences: after a lost connection only the page is requested again, not the whole list.
 """
 
 from __future__ import annotations
 
-import math
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from email.utils import parsedate_to_datetime
 from functools import cache, partial
 from http import HTTPStatus
@@ -49,6 +49,19 @@ from kschedx.input.live.client import (
     HttpResponse,
     NoAnswerError,
 )
+from kschedx.input.live.retries import (
+    FORBIDDEN,
+    MAX_CUSTOM_TRIES,
+    MAX_TRIES,
+    NOT_SERVED,
+    BadRequestError,
+    ExpiredError,
+    RetryingReader,
+    Transport,
+    UnreadableError,
+    header,
+    read_whole_body,
+)
 from kschedx.model.api.event import Event
 from kschedx.model.api.lease import NODE_LEASE_NAMESPACE, Lease
 from kschedx.model.api.meta import Object
@@ -64,39 +77,18 @@ from kschedx.model.snapshot.snapshot import Original, key_of
 ESSENTIAL_KINDS: Final[tuple[type[Object], ...]] = (Pod, Node)
 """Kinds without which scheduling cannot be evaluated at all."""
 PAGE_ITEMS: Final = 500
-MAX_PAGE_BYTES: Final = 2**30
 MAX_PAGES: Final = 10_000
 """Maximum number of pages of one list. A page may be empty."""
 MAX_OBJECTS: Final = 1_000_000
 """Maximum number of objects of one kind. Kubernetes supports 150,000 pods."""
-MAX_TRIES: Final = 11
-"""Maximum number of attempts to get one page before the server counts as unavailable.
-
-kubectl repeats a request ten times if the server is busy.
-"""
-MAX_FIRST_TRIES: Final = 3
-"""Maximum number of attempts for a request if the API server has not yet responded at all.
-
-Such a server may not exist.
-"""
-MAX_CUSTOM_TRIES: Final = 3
-"""Maximum number of attempts to list events or a kind of custom resource.
-
-It is a separate limit because a broken conversion webhook can make every attempt fail.
-"""
-MAX_TIMEOUTS: Final = 3
-"""Number of timeouts after which a request is not repeated again."""
 MAX_SELECTED_ITEMS: Final = 5000
 """Maximum number of objects that one request for Warnings or for owners returns."""
-MAX_DELAY_SECONDS: Final = 60.0
 
 _HANDSHAKE_SECONDS: Final = 0.002
 """The assumed cost of one TLS handshake. See `Lister.connections`."""
 _MIN_CONNECTIONS: Final = 3
 _SHORT_BYTES: Final = 1024
 """Size below which a response is first checked for being an empty list."""
-_MAX_STATUS_LENGTH: Final = 304
-"""Maximum length of a quoted HTTP status with the server's message."""
 
 _VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "kafka.strimzi.io": ("v1", "v1beta2"),
@@ -113,30 +105,21 @@ _SELECTORS: Final[Mapping[type[Object], str]] = {
 }
 """Field selectors that leave out objects that are not needed: every node has a Lease."""
 
-# The values of `ListResult.failure_reason`. Users see them in notes such as "forbidden: events".
-FORBIDDEN: Final = "forbidden"
-_NOT_SERVED: Final = "not served"
+# Values of `ListResult.failure_reason`, which users see in notes.
 LIST_FAILED: Final = "not read, because the server failed to list them"
 LIST_TRUNCATED: Final = f"read only the first {MAX_SELECTED_ITEMS:,}"
 
-_LIST_FAILURE_CODES: Final = ("api-failed", "api-busy", "api-timeout")
+_LIST_FAILURE_CODES: Final = ("api-failed", "api-busy", "api-timeout", "api-unusable")
 """Codes of the errors that only leave one kind unread, unless it is pods or nodes."""
+
+DISCOVERY: Final = "API discovery"
+"""The key in `Lister.failed_reads` for the list of the kinds that the server has."""
 
 _METADATA_ONLY: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 
 T = TypeVar("T")
 NamespacedNames = Sequence[tuple[str, str]]
 """A sequence of (namespace, name) pairs. The namespace is "" for cluster-scoped objects."""
-
-
-class Transport(Protocol):
-    """A connection that sends GET requests to one API server."""
-
-    display_name: str
-    """Name of the cluster in messages. It contains no secrets."""
-
-    def get(self, path: str, *, accept: str = ...) -> HttpResponse:
-        """Send one GET request. Raises NoAnswerError if a retry may succeed, else KschedxError."""
 
 
 class PodListener(Protocol):
@@ -167,8 +150,15 @@ class _ListMeta(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class _Page(msgspec.Struct, Generic[T], frozen=True):
+    items: tuple[T, ...]
     metadata: _ListMeta = _ListMeta()
-    items: tuple[T, ...] = ()
+
+
+class _AnyPage(msgspec.Struct, frozen=True):
+    """What makes a reply a list. Go writes null for no items."""
+
+    items: tuple[msgspec.Raw, ...] | None
+    metadata: _ListMeta = _ListMeta()
 
 
 class _PageWithoutItems(msgspec.Struct, frozen=True):
@@ -177,18 +167,6 @@ class _PageWithoutItems(msgspec.Struct, frozen=True):
 
 class _VersionInfo(msgspec.Struct, rename="camel"):
     git_version: str = ""
-
-
-class _Status(msgspec.Struct):
-    message: Any = None
-
-
-class _UnreadableError(Exception):
-    """Error for a list that is forbidden or not served."""
-
-
-class _ExpiredError(Exception):
-    """Signal to restart a list, because it has expired or a long response was cut off."""
 
 
 def read_names(
@@ -213,14 +191,14 @@ def read_names(
         answer = cluster.get(path, accept=_METADATA_ONLY, seconds=seconds)
         if answer.status != HTTPStatus.OK:
             return names
-        page = _page_decoder(Object)(_read_whole_body(answer, cluster.display_name))
+        page = _page_decoder(Object)(read_whole_body(answer, cluster.display_name))
         names += [(item.namespace, item.name) for item in page.items]
         if not page.metadata.continue_:
             return names
         query["continue"] = page.metadata.continue_
 
 
-class Lister:
+class Lister(RetryingReader):
     """Reads complete lists from one server."""
 
     def __init__(
@@ -230,13 +208,12 @@ class Lister:
         progress: OnProgress = no_progress,
         listener: PodListener | None = None,
     ) -> None:
-        self._transport = transport
-        self._sleep = sleep
+        super().__init__(transport, sleep)
         self._progress = progress
         self._listener = listener
         self._version: str | None = None
-        self._fastest_round_trip = math.inf
-        """The seconds that the fastest request took; infinite until the server has responded."""
+        self.failed_reads: dict[str, str] = {}
+        """Why each list has failed for a passing reason, by the name of its kind."""
         self.served: discovery.Discovery | None = None
         """The kinds that the server serves; None until `discover` has succeeded."""
         self.originals: dict[tuple[type[Object], str], Original] = {}
@@ -256,7 +233,7 @@ class Lister:
 
         def decode(answer: HttpResponse) -> tuple[str | None, str]:
             info = msgspec.json.decode(answer.body, type=_VersionInfo)
-            date = _header(answer.headers, "date")
+            date = header(answer.headers, "date")
             try:
                 now = parsedate_to_datetime(date).utctimetuple()
             except ValueError:
@@ -265,8 +242,8 @@ class Lister:
             return self._version, time.strftime("%Y-%m-%dT%H:%M:%SZ", now)
 
         try:
-            return self._get("/version", decode)
-        except _UnreadableError:
+            return self.get("/version", decode)
+        except UnreadableError:
             return None, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
     def discover(self) -> None:
@@ -275,11 +252,15 @@ class Lister:
         If the server does not tell, each kind is tried.
         """
 
-        def decode(answer: HttpResponse) -> discovery.Discovery | None:
-            return discovery.Discovery.parse(_read_whole_body(answer, self._transport.display_name))
+        def decode(answer: HttpResponse) -> discovery.Discovery:
+            return discovery.Discovery.parse(read_whole_body(answer, self._transport.display_name))
 
-        with suppress(_UnreadableError, _ExpiredError, KschedxError):
-            self.served = self._get(discovery.PATH, decode, MAX_CUSTOM_TRIES, discovery.ACCEPT)
+        try:
+            self.served = self.get(discovery.PATH, decode, MAX_CUSTOM_TRIES, discovery.ACCEPT)
+        except UnreadableError:
+            pass
+        except (ExpiredError, KschedxError) as error:
+            self._record_failure(DISCOVERY, error)
 
     def custom_kinds(self, word: str) -> list[Kind]:
         """Return the custom kinds that discovery lists under a name that kubectl accepts."""
@@ -294,7 +275,7 @@ class Lister:
 
         Raises KschedxError if the server cannot be used.
         """
-        reason = _NOT_SERVED
+        reason = NOT_SERVED
         versions = _VERSIONS.get(kind.groups[0], (kind.version,))
         if self.served is not None:
             served = self.served.versions(kind)
@@ -309,7 +290,7 @@ class Lister:
             try:
                 objects = self._read_list(kind.list_url_path(version, namespace), kind, name)
                 return ListResult(kind, objects, namespace=namespace)
-            except _UnreadableError as error:
+            except UnreadableError as error:
                 reason = str(error)
                 if reason == FORBIDDEN:
                     break
@@ -319,6 +300,7 @@ class Lister:
                     or error.code not in _LIST_FAILURE_CODES
                 ):
                     raise
+                self._record_failure(kind.name, error)
                 return ListResult(kind, None, LIST_FAILED)
         if (kind.is_custom or kind.type_or_deferred is DEVICE_TAINT_RULE) and reason != FORBIDDEN:
             # The CRD is not installed or the feature is off, so no such object can exist.
@@ -341,11 +323,13 @@ class Lister:
                 return ListResult(kind, objects, namespace=namespace)
             page_path = f"{path}?{urlencode({'limit': MAX_SELECTED_ITEMS, **selection})}"
             decode = partial(self._decode_whole_response, kind=kind, old=False)
-            meta, objects = self._get(page_path, decode, MAX_CUSTOM_TRIES)
+            meta, objects = self.get(page_path, decode, MAX_CUSTOM_TRIES)
             return ListResult(kind, objects, LIST_TRUNCATED if meta.continue_ else "", namespace)
-        except _UnreadableError as error:
+        except UnreadableError as error:
             return ListResult(kind, None, str(error), namespace)
-        except (_ExpiredError, KschedxError):
+        except (ExpiredError, KschedxError) as error:
+            has_type = kind.type_or_deferred is not OtherObject
+            self._record_failure(kind.name if has_type else f"{kind.kind}.{kind.groups[0]}", error)
             return ListResult(kind, None, LIST_FAILED, namespace)
 
     def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
@@ -359,7 +343,7 @@ class Lister:
         for query in (from_cache, in_pages, in_pages, {}):
             try:
                 return self._read_pages(path, {**query, **selection}, kind)
-            except _ExpiredError:
+            except ExpiredError:
                 continue
         raise KschedxError(
             "list-expired",
@@ -378,7 +362,7 @@ class Lister:
         seen_tokens: set[str] = set()
         while True:
             page_path = f"{path}?{urlencode(query)}" if query else path
-            meta, items = self._get(page_path, partial(decode, kind=kind, old=old), tries)
+            meta, items = self.get(page_path, partial(decode, kind=kind, old=old), tries)
             objects.update(items)
             remaining = meta.remaining_item_count or 0
             self._progress(kind.plural, len(objects), len(objects) + remaining)
@@ -402,7 +386,7 @@ class Lister:
     ) -> tuple[_ListMeta, Mapping[str, Object]]:
         """Read a response to its end, and decode it as one page."""
         return self._decode_page(
-            _read_whole_body(answer, self._transport.display_name), kind, old=old
+            read_whole_body(answer, self._transport.display_name), kind, old=old
         )
 
     def _decode_streaming(
@@ -431,7 +415,7 @@ class Lister:
                 listener.discard()
             # On a slow connection, the server ends a long response after a minute. Start again
             # with pages, each of which takes less time.
-            raise _ExpiredError from error
+            raise ExpiredError from error
         return msgspec.json.decode(parts.outer, type=_PageWithoutItems).metadata, objects
 
     def _decode_page(
@@ -440,7 +424,7 @@ class Lister:
         """Decode one page into its metadata and its objects by key.
 
         `old` means that the objects may need conversion from an old API version. Raises DecodeError
-        if the page is not JSON.
+        if the page is no list.
         """
         if kind.type_or_deferred is OtherObject:  # a custom kind for which kschedx has no type
             plain = _page_decoder(dict)(body)
@@ -460,7 +444,9 @@ class Lister:
             page = None
         if page is None:
             # The reader of files is slower, but it converts old versions and tolerates more.
-            head = msgspec.json.decode(body, type=_PageWithoutItems)
+            head = msgspec.json.decode(body, type=_AnyPage)
+            if not head.items:
+                return head.metadata, {}
             from kschedx.input.files.builder import SnapshotBuilder
             from kschedx.input.files.decode import read_document
 
@@ -482,63 +468,12 @@ class Lister:
                     self.originals[kind.type, key] = bytes(raw)
         return page.metadata, dict(zip(keys, items, strict=True))
 
-    def _get(
-        self,
-        path: str,
-        decode: Callable[[HttpResponse], T],
-        tries: int = MAX_TRIES,
-        accept: str = "",
-    ) -> T:
-        """Send a GET request and decode the response, making up to `tries` attempts.
-
-        Raises _UnreadableError, _ExpiredError, or KschedxError if the server cannot be used.
-        """
-        shown = self._transport.display_name
-        timeouts = 0
-        for attempt in range(1, tries + 1):
-            try:
-                sent = time.monotonic()
-                answer = self._transport.get(path, **({"accept": accept} if accept else {}))
-                self._fastest_round_trip = min(self._fastest_round_trip, time.monotonic() - sent)
-                if answer.status == HTTPStatus.OK:
-                    return decode(answer)
-            except NoAnswerError as error:
-                timeouts += error.timed_out
-                # An infinite round trip means that the server has never responded.
-                is_unreachable = self._fastest_round_trip == math.inf and attempt >= MAX_FIRST_TRIES
-                if attempt == tries or is_unreachable or timeouts >= MAX_TIMEOUTS:
-                    raise error.problem from error
-                self._sleep(_delay({}, attempt))
-                continue
-            except (msgspec.DecodeError, RecursionError) as error:  # such as half an answer
-                if attempt == tries:
-                    raise KschedxError(
-                        "api-unusable", f"{shown}: the answer to {path} is not JSON"
-                    ) from error
-                self._sleep(_delay(answer.headers, attempt))
-                continue
-            if answer.status in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND):
-                raise _UnreadableError(
-                    FORBIDDEN if answer.status == HTTPStatus.FORBIDDEN else _NOT_SERVED
-                )
-            if answer.status == HTTPStatus.GONE:
-                raise _ExpiredError
-            if attempt == tries or not _is_temporary(answer.status):
-                raise _status_error(shown, path, answer)
-            self._sleep(_delay(answer.headers, attempt))
-        raise AssertionError("the last try returns or raises")
-
-
-def _read_whole_body(answer: HttpResponse, shown: str) -> bytes:
-    """Read the whole response body. Raises NoAnswerError, or KschedxError if it is too large."""
-    blocks = [answer.body]
-    size = len(answer.body)
-    for block in answer.remaining_chunks:
-        size += len(block)
-        if size > MAX_PAGE_BYTES:
-            raise KschedxError("api-unusable", f"{shown}: the API server sent a page of over 1 GiB")
-        blocks.append(block)
-    return b"".join(blocks)
+    def _record_failure(self, name: str, error: KschedxError | ExpiredError) -> None:
+        """Remember why a list has failed, unless the reason is a lasting one."""
+        if isinstance(error, ExpiredError):
+            self.failed_reads[name] = f"{self._transport.display_name}: the list has expired"
+        elif not isinstance(error, BadRequestError):
+            self.failed_reads[name] = error.message
 
 
 @cache
@@ -547,34 +482,3 @@ def _page_decoder(kind: Any) -> Callable[[bytes], _Page[Object]]:
 
 
 _decode_raw_page: Final = msgspec.json.Decoder(_Page[msgspec.Raw]).decode
-
-
-def _is_temporary(status: int) -> bool:
-    return status == HTTPStatus.TOO_MANY_REQUESTS or status >= HTTPStatus.INTERNAL_SERVER_ERROR
-
-
-def _status_error(shown: str, path: str, answer: HttpResponse) -> KschedxError:
-    try:
-        message = msgspec.json.decode(answer.body, type=_Status).message
-    except (msgspec.DecodeError, RecursionError):
-        message = ""
-    text = " ".join([str(answer.status), *str(message or "").split()])[:_MAX_STATUS_LENGTH].rstrip()
-    busy = answer.status == HTTPStatus.TOO_MANY_REQUESTS
-    return KschedxError(
-        "api-busy" if busy else "api-failed",
-        f"{shown}: {path.partition('?')[0]} returned {text}",
-        hint="try again later" if _is_temporary(answer.status) else None,
-    )
-
-
-def _header(headers: Mapping[str, str], lowercase_name: str) -> str:
-    """Return the value of an HTTP header, whatever its case; empty if it is missing."""
-    return next((value for name, value in headers.items() if name.lower() == lowercase_name), "")
-
-
-def _delay(headers: Mapping[str, str], attempt: int) -> float:
-    """Return the seconds to wait before a retry, from Retry-After or by exponential backoff."""
-    retry_after = _header(headers, "retry-after").strip()
-    if retry_after.isdecimal():
-        return min(float(retry_after), MAX_DELAY_SECONDS)
-    return min(0.25 * 2.0 ** (attempt - 1), 8.0)

@@ -83,8 +83,8 @@ def read_metrics(
 
     if not queries:
         return []
-    # A socket's timeout starts again with every byte, so it cannot enforce the deadline. Read in
-    # a thread instead, and stop waiting for that thread.
+    # No timeout covers a credential plugin or the lookup of a name. So read in a thread, and stop
+    # waiting for that thread.
     reader = Thread(target=read_all, daemon=True)
     reader.start()
     reader.join(deadline - time.monotonic())

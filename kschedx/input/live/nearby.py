@@ -40,8 +40,9 @@ from typing import Final, NamedTuple
 
 from kschedx.base.errors import RIGHTS_HINT
 from kschedx.base.record import replace
-from kschedx.input.live.lister import FORBIDDEN, Lister, ListResult
+from kschedx.input.live.lister import Lister, ListResult
 from kschedx.input.live.owners import NamedTarget, custom_kinds_called, with_custom_owners
+from kschedx.input.live.retries import FORBIDDEN
 from kschedx.input.live.threads import in_parallel
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.event import Event

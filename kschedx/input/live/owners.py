@@ -12,7 +12,8 @@ from typing import NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
-from kschedx.input.live.lister import FORBIDDEN, Lister
+from kschedx.input.live.lister import Lister
+from kschedx.input.live.retries import FORBIDDEN
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object
 from kschedx.model.api.other_object import OtherObject

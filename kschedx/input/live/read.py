@@ -23,17 +23,16 @@ from kschedx.base.record import replace
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.input.live.lister import (
     ESSENTIAL_KINDS,
-    FORBIDDEN,
     Lister,
     ListResult,
     PodListener,
-    Transport,
 )
 from kschedx.input.live.nearby import (
     EventScope,
     with_creation_failures,
     with_events_and_owners,
 )
+from kschedx.input.live.retries import FORBIDDEN, Transport
 from kschedx.input.live.threads import in_parallel
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.input.live import lister
+from kschedx.input.live import retries
 from tests.input.live.tls_server import Handler, Reply, tls_server, write_kubeconfig
 
 ESCAPES = "\x1b]0;x\x07 ::add-mask::x ##vso[a]b\r\n"
@@ -49,9 +49,9 @@ REPLIES: dict[str, tuple[Reply, int]] = {
     "a date that no calendar has": (answering(Date="Fri, 31 Dec 9999 23:59:59 -0500"), 0),
     "an error": (answering({"message": ESCAPES}, status=500), 3),
     "deep nesting": (answering(b'{"items":' + b"[" * 100_000), 3),
-    "a token that never ends": (answering({"metadata": {"continue": ESCAPES}}), 3),
+    "a token that never ends": (answering({"metadata": {"continue": ESCAPES}, "items": []}), 3),
     "no HTTP": (raw(ESCAPES.encode()), 3),
-    "a broken header": (raw(b"HTTP/1.1 200 OK\r\n\x1b[2J: x\r\n\x1b[2J\r\n\r\n{}"), 0),
+    "a broken header": (raw(b'HTTP/1.1 200 OK\r\n\x1b[2J: x\r\n\x1b[2J\r\n\r\n{"items":[]}'), 0),
     "what is not compressed": (answering(Content_Encoding="gzip"), 3),
 }
 
@@ -64,7 +64,7 @@ def test_hostile_response_gives_an_answer_or_a_safe_error(
     capfd: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(lister, "_delay", lambda *_: 0.0)
+    monkeypatch.setattr(retries, "_delay", lambda *_: 0.0)
     with tls_server(reply) as (address, _):
         trust = {"server": address, "insecure-skip-tls-verify": True}
         path = write_kubeconfig(tmp_path / "config", trust, {"token": "t"})

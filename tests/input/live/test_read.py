@@ -13,7 +13,7 @@ import pytest
 from kschedx.base.errors import KschedxError
 from kschedx.base.words import OnProgress
 from kschedx.input.files import parts
-from kschedx.input.live import lister
+from kschedx.input.live import lister, retries
 from kschedx.input.live.client import HttpResponse, NoAnswerError
 from kschedx.input.live.lister import Lister, ListResult, read_names
 from kschedx.input.live.read import read_cluster
@@ -166,7 +166,7 @@ def test_empty_page_is_followed_until_the_limit(monkeypatch: pytest.MonkeyPatch)
 
 def test_an_endless_page_does_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     endless = HttpResponse(200, {}, b" " * 1000, itertools.repeat(b" " * 1000))
-    monkeypatch.setattr(lister, "MAX_PAGE_BYTES", 100_000)
+    monkeypatch.setattr(retries, "MAX_PAGE_BYTES", 100_000)
     monkeypatch.setattr(lister, "PART_BYTES", 1000)
 
     with pytest.raises(

@@ -12,7 +12,7 @@ import pytest
 import urllib3
 
 from kschedx.cli.main import run
-from kschedx.input.live import lister
+from kschedx.input.live import retries
 from kschedx.input.live.credentials import Credentials
 from kschedx.input.live.kubeconfig import ClusterEntry, ResolvedContext, User
 from kschedx.model.api.workloads.deployment import Deployment
@@ -99,7 +99,7 @@ def address() -> Iterator[str]:
 
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lister, "_delay", lambda *_: 0.0)
+    monkeypatch.setattr(retries, "_delay", lambda *_: 0.0)
 
 
 def printed(path: Path, capfd: pytest.CaptureFixture[str]) -> str:
