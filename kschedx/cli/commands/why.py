@@ -175,8 +175,8 @@ def why(
     report = add_cluster_options(report, sources)
     if fix is not None:
         write_fix(report, fix, output, repeatable_arguments())
-        return 0
-    writer.write(report, _render_text, target or "")
+    else:
+        writer.write(report, _render_text, target or "")
     return EXIT_FINDING if exit_code and report.finding else 0
 
 
