@@ -117,8 +117,10 @@ def encode_snapshot(
     yield b'{"apiVersion":"v1","kind":"List","metadata":{"annotations":%s},"items":[' % encoded
     separator = b"\n"
     for text in _encode_items(snapshot, with_tables=with_tables):
-        # The file may be printed, so escape the characters that a terminal would not show.
-        is_printable = text.isascii() and b"\x7f" not in text
+        # The file may be printed or shared. This test spares most items the search for characters
+        # that a terminal would not show, and for the password in an address.
+        is_printable = text.isascii() and not (b"\x7f" in text or b"?" in text)
+        is_printable = is_printable and text.count(b"@") == text.count(b"@sha256:")
         yield separator + (text if is_printable else printable_json(text.decode()).encode())
         separator = b",\n"
     yield b"\n]}\n"
