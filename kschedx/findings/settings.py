@@ -102,14 +102,7 @@ def settings_from(value: Any, name: str) -> CheckSettings:
 
     Raises KschedxError if the content is invalid.
     """
-    document = {} if value is None else value
-    check = document.get("check", {}) if isinstance(document, dict) else None
-    if not isinstance(check, dict):
-        raise _invalid_settings(name, "not an object with the key check")
-    for key in check:
-        if key not in _FIELDS:
-            hint = did_you_mean(closest_names(str(key), _FIELDS, 1))
-            raise _invalid_settings(name, f"check.{key} is not known", hint)
+    check = _check_section(value, name)
     if not isinstance(levels := check.get("severity", {}), dict):
         raise _invalid_settings(name, "check.severity is not an object of rules and levels")
     severities = {
@@ -136,6 +129,23 @@ def settings_from(value: Any, name: str) -> CheckSettings:
     exclusions = Exclusions().with_patterns(paths, str(Path(name).parent))
     sources = _parse_texts(check, "localSources", "names or URLs", name)
     return CheckSettings(severities, disabled, fail_on, baseline, node_loss, exclusions, sources)
+
+
+def _check_section(value: Any, name: str) -> dict[str, Any]:
+    """Return what a settings file has below `check`. Raises KschedxError for any unknown key."""
+    document = {} if value is None else value
+    check = document.get("check", {}) if isinstance(document, dict) else None
+    if not isinstance(check, dict):
+        raise _invalid_settings(name, "not an object with the key check")
+    for key in document:
+        if key != "check":
+            hint = f"move {key} below check:" if key in _FIELDS else None
+            raise _invalid_settings(name, f"{key} is not known at the top level", hint)
+    for key in check:
+        if key not in _FIELDS:
+            hint = did_you_mean(closest_names(str(key), _FIELDS, 1))
+            raise _invalid_settings(name, f"check.{key} is not known", hint)
+    return check
 
 
 def _parse_texts(check: Mapping[str, Any], key: str, meaning: str, name: str) -> tuple[str, ...]:

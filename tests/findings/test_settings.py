@@ -31,7 +31,7 @@ def test_a_file_says_all() -> None:
     )
 
 
-@pytest.mark.parametrize("value", [None, {}, {"check": {}}, {"other": 1}])
+@pytest.mark.parametrize("value", [None, {}, {"check": {}}])
 def test_a_file_may_say_nothing(value: Any) -> None:
     assert settings_from(value, ".kschedx.yaml") == CheckSettings()
 
@@ -67,6 +67,8 @@ def test_options_win_over_the_file() -> None:
 
 WRONG: dict[str, tuple[Any, str]] = {
     "no mapping": ([1], "f: not an object with the key check"),
+    "a setting outside check": ({"failOn": "warning"}, "f: failOn is not known at the top level"),
+    "a misspelt check": ({"checks": {}}, "f: checks is not known at the top level"),
     "an unknown field": ({"check": {"fail-on": "error"}}, "f: check.fail-on is not known"),
     "an unknown rule": ({"check": {"disable": ["nope"]}}, "f: unknown rule 'nope'"),
     "an unknown level": (

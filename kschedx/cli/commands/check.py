@@ -163,10 +163,11 @@ def check(
         _finding_option(
             "--fail-on",
             metavar=f"<{'|'.join(FailOnOption)}>",
-            help="Exit with code 1 if a finding has at least this severity. not-checked is the "
-            "lowest: pods that could not be checked fail too. harm: also if another workload "
-            "loses Ready pods for good. unsafe: also for the verdicts Stuck and Unsafe. risk: for "
-            "any verdict but OK. Repeatable. Default: error.",
+            help="Exit with code 1 if a finding has at least this severity. A finding that is "
+            "Stuck or Unsafe is an error. not-checked is the lowest: pods that could not be "
+            "checked fail too. harm: also if another workload loses Ready pods for good. unsafe: "
+            "also if the settings have lowered a Stuck or Unsafe finding. risk: for any verdict "
+            "but OK. Repeatable. Default: error.",
             show_default=False,
         ),
     ] = None,
@@ -380,7 +381,8 @@ def _read_settings(path: str | None, *, ignored: bool) -> "CheckSettings":
     """
     from kschedx.base.record import replace
     from kschedx.findings.settings import FILE, CheckSettings, settings_from
-    from kschedx.input.files.settings_file import read_value
+    from kschedx.input.files.settings_file import only_value
+    from kschedx.input.files.sources import load_documents
 
     if ignored and path is not None:
         raise UsageError("options-contradict", "--no-config cannot be used with --config")
@@ -388,7 +390,7 @@ def _read_settings(path: str | None, *, ignored: bool) -> "CheckSettings":
         if ignored or not Path(FILE).is_file():
             return CheckSettings()
         path = FILE
-    settings = settings_from(read_value(path), path)
+    settings = settings_from(only_value(load_documents(path)), path)
     if settings.baseline is None:
         return settings
     # A path in the settings file is relative to that file.
