@@ -18,9 +18,14 @@ from kschedx.base.words import OnProgress, join_all, join_names, no_progress
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.findings.findings import Finding
 from kschedx.input.files.manifests import Manifests
+from kschedx.input.files.named_files import unread_named_files
 from kschedx.input.files.unrendered import Unrendered
 from kschedx.input.repository.accounts import list_repository_parts
-from kschedx.input.repository.changed_files import unaccounted_files, unrendered_templates
+from kschedx.input.repository.changed_files import (
+    named_files_outside_builds,
+    unaccounted_files,
+    unrendered_templates,
+)
 from kschedx.input.repository.clusters import ClusterBuilds, clusters_of, variants_of_named_roots
 from kschedx.input.repository.deployment import DeployedParts
 from kschedx.input.repository.manifest_reader import ManifestReader
@@ -103,6 +108,14 @@ class RenderedRepository:
         )
         changes = [self._read_change(index, cluster) for index, cluster in enumerate(self.clusters)]
         self.changes = list(_without_notes_on_broken_files(changes))
+        named_files = named_files_outside_builds(repository, roots)
+        if unread := tuple(
+            unread_named_files(named_files, self.manifests, skips_others=question.skips_others)
+        ):
+            last = self.changes[-1]
+            skipped = (*last.manifests.skipped_inputs, *unread)
+            manifests = replace(last.manifests, skipped_inputs=skipped)
+            self.changes[-1] = replace(last, manifests=manifests)
 
     def _read_change(self, index: int, cluster: ClusterBuilds) -> ManifestChange:
         """Return the manifests of `self.clusters[index]`, and their previous version if known."""

@@ -47,6 +47,7 @@ from kschedx.findings.findings import Finding
 from kschedx.findings.rules import RULE_OF_TOPIC
 from kschedx.findings.settings import CheckSettings
 from kschedx.input.files.manifests import Manifests, manifest_documents, manifests_of
+from kschedx.input.files.named_files import unread_named_files
 from kschedx.input.files.sources import STDIN_NAME, Document, load_documents
 from kschedx.input.files.unrendered import (
     Unrendered,
@@ -167,6 +168,9 @@ class CheckRun(Record, dict=True):
         manifests = self._parse_manifests(files)
         if self._is_for_several_clusters(manifests):
             return None
+        if self.skips_others:
+            unread = unread_named_files(files, [manifests], skips_others=True)
+            manifests = replace(manifests, skipped_inputs=(*manifests.skipped_inputs, *unread))
         if self.stdin_as:
             manifests = manifests.with_stdin_as(self.stdin_as)
         self._require_manifests([manifests])
@@ -199,7 +203,7 @@ class CheckRun(Record, dict=True):
         """Return whether to skip a file or folder, and record a package manager's folder."""
         if self._is_excluded(path):
             return True
-        if path.name not in DEPENDENCY_FOLDERS:
+        if path.name not in DEPENDENCY_FOLDERS or not path.is_dir():
             return False
         is_named_by_user = str(path) in map(os.path.normpath, self.paths)
         if not is_named_by_user:

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.arguments.command_line import ARGUMENTS
 from kschedx.cli.arguments.completion import complete_namespace, complete_try_command
 from kschedx.cli.arguments.options import (
@@ -166,7 +165,7 @@ def _read_script(
     from kschedx.changes.deploy.kubectl.reader import Readers
     from kschedx.changes.deploy.shell.limits import MAX_SCRIPT_BYTES, require_size
     from kschedx.changes.deploy.shell.reading import given_variables, read_script
-    from kschedx.input.files.sources import STDIN_NAME, load_documents, to_utf_8
+    from kschedx.input.files.sources import STDIN_NAME, kubectl_documents, to_utf_8
     from kschedx.replay.apiserver.objects.named import ManifestFile
 
     # All paths that this run reads. At most one of them may be "-", for standard input.
@@ -176,15 +175,8 @@ def _read_script(
         """Yield the manifests of `kubectl -f PATH`. `recursive` is kubectl's flag -R."""
         input_paths.append(path)
         refuse_stdin_twice(input_paths)
-        for document in load_documents(path, max_bytes(sources), manifests=True):
-            if document.skip_reason:  # the reason why the file was not read, such as encryption
-                raise KschedxError("unreadable-file", f"{document.name}: {document.skip_reason}")
-            # Without -R, kubectl reads the files of a folder, but not those of its subfolders.
-            is_top_level = not document.is_from_folder_or_archive or Path(
-                document.name
-            ).parent == Path(path)
-            if recursive or is_top_level:
-                yield ManifestFile(document.name, _decode_utf_8(document.content, document.name))
+        for document in kubectl_documents(path, max_bytes(sources), recursive=recursive):
+            yield ManifestFile(document.name, document.content.decode())
 
     source: str | Sequence[str] = words
     if list(words) == ["-"]:
@@ -192,7 +184,7 @@ def _read_script(
         refuse_stdin_twice(input_paths)
         content = sys.stdin.buffer.read(MAX_SCRIPT_BYTES + 1)  # one more byte reveals an excess
         require_size(len(content))
-        source = _decode_utf_8(to_utf_8(content, STDIN_NAME), STDIN_NAME)
+        source = to_utf_8(content, STDIN_NAME).decode()
     elif len(words) == 1 and " " in words[0]:  # a whole script in quotes, such as "a && b"
         source = words[0]
     elif len(words) == 1 and Path(words[0]).suffix:  # a file name, such as runbook.sh
@@ -209,10 +201,3 @@ def _read_script(
         sources.kubeconfig,
         given_variables(env, os.environ),
     )
-
-
-def _decode_utf_8(content: bytes, name: str) -> str:
-    try:
-        return content.decode()
-    except UnicodeDecodeError:
-        raise UsageError("not-utf-8", f"{name}: not UTF-8", hint="save the file as UTF-8") from None

@@ -46,7 +46,13 @@ from kschedx.input.files.limits import BYTES_PER_VALUE, DEFAULT_MAX_BYTES
 from kschedx.input.files.mistakes import MISTAKES
 from kschedx.input.files.old_versions import may_need_conversion
 from kschedx.input.files.parts import PART_BYTES, ListParts, NotStreamableError
-from kschedx.input.files.sources import EXAMPLE_PREFIX, STDIN, Document
+from kschedx.input.files.sources import (
+    EXAMPLE_PREFIX,
+    STDIN,
+    Document,
+    has_manifest_suffix,
+    to_utf_8,
+)
 from kschedx.input.files.value_reader import LIST_KIND, ValueReader, type_from_path
 from kschedx.model.api.meta import Object
 from kschedx.model.snapshot.kinds import Kind, kind_of
@@ -97,14 +103,21 @@ def read_document(document: Document, builder: SnapshotBuilder) -> None:
         # Blank the lines above a `kubectl cluster-info dump`, so that line numbers stay right.
         content = b"\n" * preamble[0].count(b"\n") + document.content[preamble.end() :]
         _read_json_or_flow_yaml(replace(document, content=content), builder)
-    elif (
-        not document.is_from_folder_or_archive
-        and (data := extract_data_blocks(document.content)) != document.content
-    ):
+    elif _may_be_markdown(document, builder) and (data := extract_data_blocks(document.content)):
         # This is Markdown with YAML or JSON in code blocks.
         read_document(replace(document, content=data), builder)
     else:
         _read_yaml(document, builder)
+
+
+def _may_be_markdown(document: Document, builder: SnapshotBuilder) -> bool:
+    """Return whether a document's objects may stand in code blocks.
+
+    A file that is to be applied must be what its name says, since no deploy tool reads Markdown.
+    """
+    if document.is_from_folder_or_archive:
+        return False
+    return builder.reads_dumps or not has_manifest_suffix(document.name)
 
 
 def _read_json_or_flow_yaml(document: Document, builder: SnapshotBuilder) -> None:
@@ -276,8 +289,7 @@ def _read_in_parts(
 ) -> bool:
     """Read a large JSON List, whose text is in `blocks`, and add its objects to the builder.
 
-    Return False if the List must be read in one piece instead. No object has then been added,
-    unless the text is not valid UTF-8. In that case, reading it in one piece fails too.
+    Return False if the List must be read in one piece instead. No object has then been added.
     """
     first_block = next(blocks, b"")
     if len(first_block) < _LONG_LIST_BYTES or _POD_TABLE in first_block:
@@ -310,7 +322,8 @@ def _read_in_parts(
             builder.add(kind, typed_object, source, raw)
             continue
         try:
-            value = decode_plain(item)
+            # A streamed file has not been converted yet.
+            value = decode_plain(to_utf_8(item, document.name))
         except (msgspec.DecodeError, RecursionError):
             return False
         ValueReader(document, builder, source).read_items([value], *implied)
@@ -367,7 +380,7 @@ def _read_concatenated(document: Document, builder: SnapshotBuilder) -> bool:
     previous_offset = 0
     offset = 0
     try:
-        text = document.content.decode(errors="surrogateescape")  # logs need not be UTF-8
+        text = document.content.decode()
         while (offset := skip_logs(text, offset)) < len(text):
             line += text.count("\n", previous_offset, offset)
             previous_offset = offset
@@ -375,8 +388,6 @@ def _read_concatenated(document: Document, builder: SnapshotBuilder) -> bool:
                 builder.mark_cut_off(Source(document.name), "its last log has no end")
                 break
             value, offset = decoder.raw_decode(text, offset)
-            # This raises ValueError if the JSON itself is not UTF-8.
-            text[previous_offset:offset].encode()
             values.append((value, Source(document.name, line, 1)))
     except ValueError:
         return False
@@ -436,18 +447,13 @@ def _yaml_text(document: Document) -> str:
     """Return the document's text. Raises KschedxError if it clearly is not YAML."""
     from kschedx.model.snapshot.yaml_values import not_rendered_error
 
-    try:
-        text = document.content.decode()
-    except UnicodeDecodeError as error:
-        line = document.content.count(b"\n", 0, error.start) + 1
-        raise KschedxError(
-            "not-utf-8",
-            f"{document.name}, line {line}: neither JSON nor YAML: not UTF-8 text",
-            hint="-f reads the output of kubectl get -o json or -o yaml",
-        ) from error
+    text = document.content.decode()
     first_line = text.lstrip().partition("\n")[0].rstrip()
     if first_line.startswith("{{"):
         raise not_rendered_error(document.name, 1)
+    if first_line.startswith(("```", "~~~")) and has_manifest_suffix(document.name):
+        problem = f"{document.name}: not YAML: it begins with a code fence of Markdown"
+        raise KschedxError("not-yaml", problem, hint=f"remove the lines with {first_line[:3]}")
     for pattern, code, problem, hint in MISTAKES:
         if pattern.match(first_line):
             raise KschedxError(code, f"{document.name}: {problem}", hint=hint)

@@ -89,8 +89,6 @@ def not_json_error(document: Document, error: msgspec.DecodeError) -> KschedxErr
         problem = "the text ends too early"
         offset = len(content)
         hint = "was the command that wrote it interrupted?"
-    elif match[2] is None:
-        offset = _find_invalid_utf_8(content)
     line = content.count(b"\n", 0, offset) + 1
     column = offset - content.rfind(b"\n", 0, offset)
     problem = problem.removeprefix("JSON is malformed: ")
@@ -98,12 +96,3 @@ def not_json_error(document: Document, error: msgspec.DecodeError) -> KschedxErr
     return KschedxError(
         "not-json", f"{place}: not JSON: {problem[0].lower()}{problem[1:]}", hint=hint
     )
-
-
-def _find_invalid_utf_8(content: bytes) -> int:
-    """Return the offset of the first byte that is not valid UTF-8; 0 if all are valid."""
-    try:
-        content.decode()
-    except UnicodeDecodeError as error:
-        return error.start
-    return 0

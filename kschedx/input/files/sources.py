@@ -5,16 +5,16 @@ and in UTF-8. Nothing is parsed here. A source has either a cluster's objects, p
 bundle, or, with `manifests=True`, manifests that are to be checked.
 """
 
-import codecs
 import gzip
 import io
+import json
 import os
 import stat
-import string
 import sys
 import zlib
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -38,20 +38,18 @@ _EXAMPLES: Final = Path(__file__).parents[2] / "examples"
 MANIFEST_SUFFIXES: Final = (".json", ".yaml", ".yml")
 ENCRYPTED: Final = "an encrypted file is not read"
 """The `Document.skip_reason` of an encrypted file."""
+_LINK_OUT_OF_REPOSITORY: Final = "a link out of the repository is not followed"
 _BINARY_ENCRYPTIONS: Final = {b"\0GITCRYPT\0": "git-crypt", b"age-encryption.org/": "age"}
 """The programs whose encrypted files are binary, by the first bytes of such a file."""
 _SAVED_SNAPSHOT: Final = lazy_compile(
     rb'\{"apiVersion":"v1","kind":"List","metadata":\{"annotations":\{"kschedx\.io/'
 )
 """Matches the start of a file that `kschedx snapshot` has saved."""
-_FIRST_BYTES: Final = frozenset(
-    bytes((code,)) for code in b"{[#-% \n" + string.ascii_letters.encode()
-)
-"""Bytes with which a Kubernetes manifest can start, used to detect UTF-16."""
+_CHARACTERS_PER_BLOCK: Final = 1 << 20
 
 
 class Document(Record):
-    """The text of one file, in UTF-8 without a byte order mark."""
+    """The text of one file, in valid UTF-8 without a byte order mark."""
 
     name: str
     """Name of the file for messages, as the user would write it."""
@@ -87,10 +85,7 @@ def load_documents(
     look like a support bundle. Raises KschedxError if something cannot be read.
     """
     limit = ByteBudget(max_bytes)
-    if not source:  # an unset shell variable: Path("") would be the current folder
-        raise UsageError(
-            "empty-file-name", "a file name is empty", hint="use . for the current folder"
-        )
+    _require_name(source)
     if source.startswith(EXAMPLE_PREFIX):
         yield _read_example(source.removeprefix(EXAMPLE_PREFIX))
     elif source != STDIN and Path(source).is_dir():
@@ -103,6 +98,70 @@ def load_documents(
         on_read(source)
         name = STDIN_NAME if source == STDIN else source
         yield from _documents_in(content, name, limit, manifests=manifests)
+
+
+def kubectl_documents(source: str, max_bytes: int, *, recursive: bool) -> Iterator[Document]:
+    """Yield the documents that `kubectl apply -f SOURCE` reads. `recursive` is kubectl's flag -R.
+
+    Unlike `load_documents`, kubectl enters hidden folders, skips a suffix in capitals, and unpacks
+    nothing. Raises KschedxError if something cannot be read.
+
+    Upstream: k8s.io/cli-runtime pkg/resource/visitor.go (ExpandPathsToFileVisitors).
+    """
+    limit = ByteBudget(max_bytes)
+    _require_name(source)
+    if source == STDIN:
+        yield _kubectl_document(_read_stdin(limit), STDIN_NAME, limit)
+    elif not Path(source).is_dir():
+        yield _kubectl_document(_read(Path(source), limit), source, limit)
+    elif paths := list(_kubectl_files(Path(source), recursive=recursive)):
+        for path in paths:
+            yield _kubectl_document(_read(path, limit, discovered=True), str(path), limit)
+    else:
+        raise _empty_folder_error(Path(source))
+
+
+def _kubectl_files(folder: Path, *, recursive: bool) -> Iterator[Path]:
+    """Yield the files in a folder that kubectl reads, in its order."""
+    try:
+        paths = sorted(folder.iterdir())
+    except OSError as error:
+        raise _unreadable_error(error, str(folder)) from error
+    for path in paths:
+        if path.is_dir() and not path.is_symlink():
+            if recursive:
+                yield from _kubectl_files(path, recursive=True)
+        elif path.name.endswith(MANIFEST_SUFFIXES):
+            if _leaves_repository(path, repository_around(folder.resolve())):
+                raise KschedxError("unreadable-file", f"{path}: {_LINK_OUT_OF_REPOSITORY}")
+            yield path
+
+
+def _kubectl_document(content: bytes, name: str, limit: ByteBudget) -> Document:
+    if is_encrypted(content):
+        raise KschedxError("unreadable-file", f"{name}: {ENCRYPTED}")
+    if content.startswith(archives.GZIP_MAGIC) or archives.starts_archive(content):
+        problem = f"{name}: kubectl reads no archive or compressed file"
+        raise KschedxError("unreadable-file", problem, hint="unpack it first")
+    return Document(name, _unpack_text(content, name, limit))
+
+
+def _require_name(source: str) -> None:
+    if not source:  # an unset shell variable: Path("") would be the current folder
+        raise UsageError(
+            "empty-file-name", "a file name is empty", hint="use . for the current folder"
+        )
+
+
+def _empty_folder_error(folder: Path) -> KschedxError:
+    return KschedxError("empty-folder", f"{folder}: no .json, .yaml or .yml file in this folder")
+
+
+def _leaves_repository(path: Path, root: Path | None) -> bool:
+    """Return whether `path` is a link out of the repository at `root`, if there is one."""
+    if root is None or not path.is_symlink():
+        return False
+    return not Path(os.path.realpath(path)).is_relative_to(root)
 
 
 def _documents_in(
@@ -161,18 +220,15 @@ def _documents_below(
     if not files:
         if is_excluded(folder):
             raise KschedxError("empty-folder", f"{folder}: it is excluded")
-        raise KschedxError("empty-folder", f"{folder}: no .json, .yaml or .yml file in this folder")
+        raise _empty_folder_error(folder)
     tree = bundles.BundleTree(files, lambda path: _start_of(files[path]), bundle=not manifests)
     root = repository_around(folder.resolve()) if manifests else None
     for relative in tree.relevant_paths():
         path = files[relative]
         # Manifests may come from an untrusted pull request, so only their links are checked.
-        is_link = manifests and path.is_symlink()
-        if root and is_link and not Path(os.path.realpath(path)).is_relative_to(root):
-            yield Document(
-                str(path), b"", skip_reason="a link out of the repository is not followed"
-            )
-        elif is_link and not path.is_file():
+        if _leaves_repository(path, root):
+            yield Document(str(path), b"", skip_reason=_LINK_OUT_OF_REPOSITORY)
+        elif manifests and path.is_symlink() and not path.is_file():
             yield Document(str(path), b"", skip_reason="it is a link that leads to no file")
         else:
             content = _read(path, limit, discovered=True)
@@ -193,8 +249,7 @@ def _find_files(folder: Path, is_excluded: IsExcluded) -> dict[str, Path]:
         folders[:] = sorted(name for name in visible if not is_excluded(Path(directory, name)))
         for name in sorted(names):
             path = Path(directory, name)
-            has_suffix = _strip_gz_suffix(name).endswith(MANIFEST_SUFFIXES)
-            if (has_suffix or name == KUSTOMIZATION) and not is_excluded(path):
+            if (has_manifest_suffix(name) or name == KUSTOMIZATION) and not is_excluded(path):
                 files[path.relative_to(folder).as_posix()] = path
     return files
 
@@ -242,6 +297,11 @@ def _read_example(name: str) -> Document:
         )
     content = (_EXAMPLES / file).read_bytes()
     return Document(f"{EXAMPLE_PREFIX}{name}", content)
+
+
+def has_manifest_suffix(name: str) -> bool:
+    """Return whether a file is named as YAML or JSON, also in capitals or with ".gz" at the end."""
+    return _strip_gz_suffix(name).endswith(MANIFEST_SUFFIXES)
 
 
 def _strip_gz_suffix(name: str) -> str:
@@ -307,31 +367,24 @@ def _unpack_text(content: bytes, name: str, limit: ByteBudget) -> bytes:
 
 
 def to_utf_8(content: bytes, name: str) -> bytes:
-    """Convert text to UTF-8 without a byte order mark. Raises KschedxError if it is no text."""
+    """Convert the bytes of a file to valid UTF-8 without a byte order mark.
+
+    PowerShell writes UTF-16. A byte that is not valid becomes U+FFFD, as it does for kubectl.
+    Raises KschedxError if the file is encrypted.
+    """
     for start, program in _BINARY_ENCRYPTIONS.items():
         if content.startswith(start):
             problem = f"{name}: this file is encrypted with {program}"
             raise KschedxError("not-utf-8", problem, hint="decrypt it first")
-    encoding = _detect_utf_16(content[:4])
-    if encoding is None:
-        return content.removeprefix(codecs.BOM_UTF8)
-    try:
-        return content.decode(encoding).removeprefix("\ufeff").encode()
-    except UnicodeError as error:
-        raise KschedxError(
-            "not-utf-8", f"{name}: broken UTF-16", hint="save the file as UTF-8"
-        ) from error
-
-
-def _detect_utf_16(start: bytes) -> str | None:
-    """Return the codec name if the text is UTF-16, which PowerShell writes, otherwise None."""
-    first = start[:1]
-    second = start[1:2]
-    if start.startswith(codecs.BOM_UTF16_LE) or (second == b"\0" and first in _FIRST_BYTES):
-        return "utf-16-le"
-    if start.startswith(codecs.BOM_UTF16_BE) or (first == b"\0" and second in _FIRST_BYTES):
-        return "utf-16-be"
-    return None
+    # JSON and YAML have the same rule for telling the encoding from the first bytes.
+    encoding = json.detect_encoding(content)
+    if encoding == "utf-8" and content.isascii():  # This saves a copy of most large dumps.
+        return content
+    # As one string, a dump with a single emoji would need four bytes for each character.
+    text = io.TextIOWrapper(io.BytesIO(content), encoding, errors="replace", newline="")
+    converted = io.BytesIO()
+    converted.writelines(map(str.encode, iter(partial(text.read, _CHARACTERS_PER_BLOCK), "")))
+    return converted.getvalue()
 
 
 def _gunzip(content: bytes, name: str, limit: ByteBudget) -> bytes:

@@ -22,7 +22,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.input.files.kustomization_paths import included_files, included_folders
 from kschedx.input.files.sources import KUSTOMIZATION as KUSTOMIZATION_FILE
-from kschedx.input.files.sources import MANIFEST_SUFFIXES, Document, IsExcluded
+from kschedx.input.files.sources import Document, IsExcluded, has_manifest_suffix
 from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS
 from kschedx.model.snapshot.snapshot import Source
 
@@ -170,7 +170,7 @@ def hidden_manifest_folders(folder: str, is_excluded: IsExcluded) -> list[str]:
         hidden = hidden_folder_in(Path(directory).relative_to(folder).as_posix())
         if not hidden or hidden in with_workloads:
             continue
-        files = (Path(directory, name) for name in names if name.endswith(MANIFEST_SUFFIXES))
+        files = (Path(directory, name) for name in names if has_manifest_suffix(name))
         if any(_WORKLOAD_KIND.search(_start_of(file)) for file in files if not is_excluded(file)):
             with_workloads[hidden] = None
     return [Path(folder, hidden).as_posix() for hidden in with_workloads]
@@ -258,7 +258,7 @@ def _parse_kustomization(document: Document) -> dict[str, Any]:
     """Return the first mapping in a YAML file; an empty one if there is none."""
     from kschedx.model.snapshot.yaml_values import documents
 
-    for part in documents(document.content.decode(errors="replace"), document.name):
+    for part in documents(document.content.decode(), document.name):
         if isinstance(part.value, dict):
             return part.value
     return {}

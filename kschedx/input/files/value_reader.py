@@ -105,8 +105,12 @@ class ValueReader:
         for item in items:
             if isinstance(item, dict):
                 self._read_object(item, api_version if kind else "", kind, depth + 1)
-            else:
+            elif item is None or self._discovered or self._builder.reads_dumps:
                 self._builder.count_skipped(_NO_KIND)
+            else:
+                raise KschedxError(
+                    "not-an-object", f"{self._start}: an item of this list is no Kubernetes object"
+                )
 
     def _read_object(self, value: dict[str, Any], api_version: str, kind: str, depth: int) -> None:
         """Add one object, or the items of a List.
@@ -157,7 +161,9 @@ class ValueReader:
                 + " ".join(str(reason).split())[:200],
                 hint="run the kubectl command that wrote it again",
             )
-        if depth == 0 and not kind and not self._discovered:
+        # A dump may have other values among its items, but manifests are applied one and all.
+        needs_kind = depth == 0 or not self._builder.reads_dumps
+        if needs_kind and not kind and not self._discovered:
             raise KschedxError(
                 "no-kind", f"{self._source(value)}: not a Kubernetes object: it has no kind"
             )

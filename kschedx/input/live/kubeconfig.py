@@ -351,7 +351,7 @@ def _read_file(path: Path) -> _File:
         raise _invalid_file_error(path, (error.strerror or "cannot be read").lower()) from None
     except WrongTypeError as error:
         raise _invalid_file_error(path, str(error)) from None
-    except (KschedxError, UnicodeDecodeError):
+    except KschedxError:
         raise _invalid_file_error(path, "not YAML") from None
     return _resolve_paths(file, path.absolute().parent)
 

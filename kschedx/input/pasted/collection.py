@@ -93,7 +93,7 @@ class PastedTexts:
 
         YAML and JSON inside the text are passed to `read_data` at once.
         """
-        scanner = scraps.Scanner(document.content.decode(errors="replace"))
+        scanner = scraps.Scanner(document.content.decode())
         new_scraps = list(scanner.scraps())
         if all(scrap.form in (scraps.OTHER, scraps.EMPTY) for scrap in new_scraps):
             return False

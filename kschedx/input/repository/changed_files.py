@@ -20,7 +20,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import printable
 from kschedx.input.files.manifest_builder import SkippedInput
 from kschedx.input.files.manifests import is_manifest
-from kschedx.input.files.sources import MANIFEST_SUFFIXES
+from kschedx.input.files.sources import Document, has_manifest_suffix, to_utf_8
 from kschedx.input.files.unrendered import CHART_FILE, declares_builds, hidden_folder_in
 from kschedx.input.repository.builds import Build, Name, PlainFiles, UnrenderableBuild
 from kschedx.input.repository.charts import VALUES_FILE
@@ -45,11 +45,18 @@ from kschedx.model.ecosystem.repository_tools import (
 )
 from kschedx.model.snapshot.snapshot import Source
 
-_DEPLOYABLE_SUFFIXES: Final = (
-    *MANIFEST_SUFFIXES,
-    *(".cue", ".gotmpl", ".j2", ".jsonnet", ".libsonnet", ".tf", ".tfvars", ".tmpl", ".tpl"),
+_SOURCE_SUFFIXES: Final = (
+    ".cue",
+    ".gotmpl",
+    ".j2",
+    ".jsonnet",
+    ".libsonnet",
+    ".tf",
+    ".tfvars",
+    ".tmpl",
+    ".tpl",
 )
-"""The suffixes of manifests, and of the files from which other tools may generate manifests."""
+"""The suffixes of the files from which other tools may generate manifests."""
 _OTHER_TOOL_FILES: Final = lazy_compile(rf"(.*/)?({'|'.join(UNDEPLOYED_FILES)})")
 _API_GROUP: Final = lazy_compile(rb"""(?m)^apiVersion: *["']?([\w.-]+)""")
 _STANDARD_CHART_FILES: Final = (VALUES_FILE, "values.schema.json", "requirements.yaml")
@@ -78,7 +85,8 @@ def unaccounted_files(
     chart_data = _data_files_of_rendered_charts(renderings)
 
     def is_relevant(path: str) -> bool:
-        may_be_deployed = path.endswith(_DEPLOYABLE_SUFFIXES) or path in chart_data
+        has_suffix = has_manifest_suffix(path) or path.lower().endswith(_SOURCE_SUFFIXES)
+        may_be_deployed = has_suffix or path in chart_data
         if not may_be_deployed or _OTHER_TOOL_FILES.fullmatch(path):
             return False
         is_named = any(is_below(path, folder) for folder in repository.named_paths)
@@ -98,6 +106,28 @@ def unaccounted_files(
         if shown_path not in already_reported and not _is_for_tests(repository.tree, path):
             reason, remedy = _why_hidden(repository, path) or (why, _REMEDY_IF_UNREAD)
             yield SkippedInput("file", "", shown_path, Source(shown_path, 1, 1), reason, remedy)
+
+
+def named_files_outside_builds(
+    repository: Repository, roots: Sequence[RenderedRoot]
+) -> list[Document]:
+    """Return the files that the user has named, and that no program or deploy tool gets.
+
+    With a base, the unchanged ones are left out.
+    """
+    files = {
+        path: file
+        for path, file in repository.named_documents.items()
+        if repository.base is None or repository.has_changed(path)
+    }
+    for build in (build for root in roots for build in root.new.builds.values()):
+        if isinstance(build, PlainFiles) and build.is_as_written:
+            continue
+        for path in files.keys() & build.input_paths:
+            # Helm gets every file in the folder of a chart, but deploys only the templates.
+            if path in build.deployed_paths or not is_manifest(files[path].content):
+                del files[path]
+    return list(files.values())
 
 
 def unrendered_templates(
@@ -176,7 +206,11 @@ def _files_covered_by(
         return changed_inputs
     # No deploy tool changes these files, so `check` reads each manifest among them directly.
     if isinstance(build, PlainFiles) and build.is_as_written:
-        return {file.repository_path for file in build.files.values() if is_manifest(file.content)}
+        return {
+            file.repository_path
+            for path, file in build.files.items()
+            if is_manifest(to_utf_8(file.content, path))
+        }
     covered = {
         path
         for path in changed_inputs

@@ -167,6 +167,8 @@ class Repository:
 
         self.other_documents: list[Document] = []
         """The documents that are not files of the repository, or cannot be read."""
+        self.named_documents: dict[str, Document] = {}
+        """The files of the repository that the user has named one by one, by their paths."""
         input_files: list[str] = []
         for document in documents:
             document_path = self._path_of(document.name)
@@ -174,6 +176,8 @@ class Repository:
                 self.other_documents.append(document)
             else:
                 input_files.append(document_path)
+                if not document.is_from_folder_or_archive:
+                    self.named_documents[document_path] = document
         marker_paths = self._find_marker_files(paths)
         # A helmfile that ends in .gotmpl is not among the documents.
         input_files += (
@@ -337,7 +341,7 @@ class Repository:
         if not isinstance(build, KustomizeBuild) or build.collection_error or build.charts:
             return False
         return all(
-            file.repository_path and not self._has_changed(path)
+            file.repository_path and not self.has_changed(path)
             for path, file in build.files.items()
         )
 
@@ -436,9 +440,9 @@ class Repository:
         roots = (root for root in self.roots if root.tool not in (FOLDER, CHART))
         builds = (build for root in roots for build in self._builds(root, self.tree, tools))
         read = {path for build in builds for path in build.input_paths}
-        return [path for path in self._input_files if path not in read and self._has_changed(path)]
+        return [path for path in self._input_files if path not in read and self.has_changed(path)]
 
-    def _has_changed(self, path: str) -> bool:
+    def has_changed(self, path: str) -> bool:
         """Return whether a file differs from its version in the base."""
         if path not in self._is_changed_by_path:
             new_file = _file_or_none(self.tree, path)

@@ -181,7 +181,6 @@ class Root(Record):
             options=[f"--set={setting}" for setting in options.settings],
             # Any value of --set may be a secret, so it is masked in helm's error messages.
             secrets=frozenset(re.findall(r"=([^,]*)", ",".join(options.settings))),
-            checks_schema=bool(options.values or options.settings),  # defaults may be incomplete
             prunes=True,
             annotations={RELEASE_NAME: release},
         ).with_files()
@@ -195,7 +194,9 @@ class Root(Record):
             # An older version also has the manifests that have been deleted since.
             deleted = sorted(set(tree.entry_names(folder)).difference(head.entry_names(folder)))
             paths += (
-                join_in_tree(folder, each) for each in deleted if each.endswith(MANIFEST_SUFFIXES)
+                join_in_tree(folder, each)
+                for each in deleted
+                if each.lower().endswith(MANIFEST_SUFFIXES)
             )
             files: dict[str, File] = {}
             for path in paths:

@@ -265,7 +265,7 @@ def test_archives_inside_are_not_opened(tmp_path: Path) -> None:
 
     assert refused(logs, tmp_path)[0] == "empty-archive"
     assert refused(dressed, tmp_path)[0] == "archive-in-archive"
-    assert refused(gzip.compress(inner), tmp_path, "x.gz")[0] == "not-utf-8"
+    assert refused(gzip.compress(inner), tmp_path, "x.gz")[0] == "not-yaml"
     assert refused(packed_bytes("pods.json", zipped(PLAIN)), tmp_path)[0] == "archive-in-archive"
 
 
@@ -294,16 +294,14 @@ def test_archive_that_unpacks_beyond_the_limit_is_an_error(
     assert refused(zipped({"a.log": "", **PLAIN}), tmp_path)[0] == "too-large"
 
 
-def test_utf_16_file_is_read_and_latin_1_file_is_an_error(tmp_path: Path) -> None:
+def test_utf_16_file_and_latin_1_file_are_read(tmp_path: Path) -> None:
     path = tmp_path / "dump" / "pods.json"
     path.parent.mkdir()
     path.write_bytes(PLAIN["pods.json"].encode("utf-16"))
     assert names(read_files([str(path.parent)])) == {"Pod": ["shop/p1"]}
 
-    path.write_bytes("kind: Pod\nmetadata: {name: \xe4}".encode("latin-1"))
-    with pytest.raises(KschedxError) as caught:
-        read_files([str(path.parent)])
-    assert caught.value.code == "not-utf-8"
+    path.write_bytes("kind: Pod\nmetadata: {name: p2} # \xe4".encode("latin-1"))
+    assert names(read_files([str(path.parent)])) == {"Pod": ["default/p2"]}
 
 
 WHOLE = {name: packed(files) for name, files in BUNDLES.items()}

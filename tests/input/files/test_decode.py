@@ -186,7 +186,12 @@ def test_skipped_objects_are_counted() -> None:
     role = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role"}
     secret = {"apiVersion": "v1", "kind": "Secret"}
 
-    assert read(json.dumps([ingress, pod("a"), role, ingress, secret, {"x": 1}])).notes == (
+    builder = SnapshotBuilder()
+    builder.reads_dumps = True
+    dump = json.dumps([ingress, pod("a"), role, ingress, secret, {"x": 1}])
+    read_document(Document("f.json", dump.encode()), builder)
+
+    assert builder.snapshot().notes == (
         "skipped 1 document without a kind",
         "skipped 3 objects that kschedx does not read: 2 Ingress, 1 Role",
     )
@@ -211,18 +216,6 @@ MISTAKES: dict[str, tuple[str, str | bytes, str, str]] = {
         "{}\n}",
         "not-json",
         "f.json, line 2, column 2: not JSON: trailing characters",
-    ),
-    "JSON in another encoding": (
-        "f.json",
-        b'{"kind": "Pod",\n "metadata": {"name": "\xe9"}}',
-        "not-json",
-        "f.json, line 2, column 24: not JSON: invalid UTF-8 encoded string",
-    ),
-    "an item in another encoding": (
-        "f.json",
-        b'{"items": [\n{"kind": "Secret"},\n{"kind": "\xe9"}]}',
-        "not-json",
-        "f.json, line 3, column 11: not JSON: invalid UTF-8 encoded string",
     ),
     "a number beyond all bounds": (
         "f.json",
@@ -278,12 +271,6 @@ MISTAKES: dict[str, tuple[str, str | bytes, str, str]] = {
         "{{- if .Values.on }}\nkind: Pod\n{{- end }}\n",
         "template-not-rendered",
         "f.yaml, line 1: this is a template, not YAML",
-    ),
-    "YAML in another encoding": (
-        "f.yaml",
-        b"kind: Pod\nmetadata: {name: \xe9}",
-        "not-utf-8",
-        "f.yaml, line 2: neither JSON nor YAML: not UTF-8 text",
     ),
     "kubectl's table": (
         "f",

@@ -171,17 +171,16 @@ def test_a_truncated_file_is_named_with_its_place(
 
 @pytest.mark.parametrize("kind", ["Secret", "Deployment"])
 @pytest.mark.parametrize("number", ["1", "1e999"])
-def test_text_that_is_not_utf_8_is_named_with_its_place(
+def test_byte_that_is_not_utf_8_is_read_as_the_replacement_character(
     kind: str, number: str, tmp_path: Path
 ) -> None:
     last = {**ITEMS[-1], "kind": kind, "data": {"a": "?", "b": "number"}}
     text = json.dumps({**KUBECTL, "items": [*ITEMS, last]}).replace('"number"', number)
     path = tmp_path / "cluster.json"
     path.write_bytes(text.encode().replace(b"?", b"\xe9"))
-    with pytest.raises(KschedxError) as refused:
-        read_files([str(path)])
-    place = f"{path}, line 1, column {text.index('?') + 1}"
-    assert refused.value.message == f"{place}: not JSON: invalid UTF-8 encoded string"
+    with_invalid_byte = read_files([str(path)])
+    path.write_bytes(text.replace("?", "\ufffd").encode())
+    assert with_invalid_byte.objects == read_files([str(path)]).objects
 
 
 def test_items_without_a_kind_get_it_from_the_support_bundle() -> None:

@@ -161,5 +161,8 @@ def test_the_limit_counts_all_files_of_a_folder(tmp_path: Path) -> None:
     assert refused.message == f"{tmp_path}/b.json: too much text, the limit is 29"
 
 
-def test_broken_utf_16_is_an_error(tmp_path: Path) -> None:
-    assert refusal(written(tmp_path / "f.json", b"\xff\xfe{\x00\x00\xd8")).code == "not-utf-8"
+@pytest.mark.parametrize("content", [b"caf\xe9", b"\xff\xfec\0a\0f\0\0\xd8"])
+def test_invalid_bytes_are_replaced_as_by_kubectl(tmp_path: Path, content: bytes) -> None:
+    (document,) = load_documents(written(tmp_path / "f.yaml", content))
+
+    assert document.content.decode() == "caf\ufffd"
