@@ -311,6 +311,9 @@ class _Action(Record, dict=True):
         if not self.command.call.is_set("take-ownership"):
             require_creatable(new, base, server, renderer.workstation)
         doubts = [_snapshot_doubt(clause, subject) for clause, subject in new.doubts]
+        if clause := new.unchecked_schema:
+            subject = Uncertainty.FAILED_RENDERING.of(clause)
+            doubts.append(Doubt(clause, subject, is_about_outcome=False, code=DoubtCode.NOT_READ))
         if not self._history.is_complete:
             doubts.append(
                 _snapshot_doubt(_UNSEEN_REFUSALS_DOUBT, subject=Uncertainty.HELM_REFUSALS.of())

@@ -199,6 +199,8 @@ class RenderedRevision(ReleaseRevision, dict=True):
     """A function that returns the user's values on top of the chart's defaults. It starts helm."""
     doubts: tuple[tuple[str, DoubtSubject], ...] = ()
     """Clauses on why the real command may render something else, each with its subject."""
+    unchecked_schema: str = ""
+    """A clause on why Helm may still refuse the values for the chart's schema; usually empty."""
     has_crds: bool = False
     """Whether the chart may have a `crds` folder, which Helm installs before all else."""
     server_side: bool | None = None
