@@ -34,9 +34,9 @@ class JudgingServer(Server):
                 {"kind": kind, "name": plural_of({"kind": kind}), "namespaced": is_namespaced(kind)}
                 for kind in kinds
             ]
-            return _response(200, {"resources": listed})
+            return _response(200, {"kind": "APIResourceList", "resources": listed})
         collection, _, name = path.rpartition("/")
-        if "?" in path or "/namespaces/" not in path or not (found := LIST.fullmatch(collection)):
+        if "?" in path or not (found := LIST.fullmatch(collection)) or found[3] == "namespaces":
             return super().get(path, **options)
         self.asked.append(path)
         for item in self._items:

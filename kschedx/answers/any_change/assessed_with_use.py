@@ -6,7 +6,9 @@ takes further requests to a live cluster, so the change is first assessed withou
 """
 
 from collections.abc import Callable
+from functools import partial
 
+from kschedx.answers.question.needed_configs import assess_with_needed_configs
 from kschedx.answers.question.setup import Setup
 from kschedx.base.work import work_checkpoint
 from kschedx.changes.detection.result import ChangeResult
@@ -20,8 +22,10 @@ def assess_with_pod_metrics(
 
     `assess_in` simulates the change in a snapshot and judges the result. It has to run twice
     because only the simulation shows whose usage matters, while its explanations and fixes read
-    the snapshot that it began with.
+    the snapshot that it began with. A live cluster is also asked whether the ConfigMaps and Secrets
+    of the new pods still exist.
     """
+    assess_in = partial(assess_with_needed_configs, assess_in, setup=setup)
     restore_work_limit = work_checkpoint()
     result = assess_in(snapshot)
     if setup.read_metrics is None or not result.assessment.risks:

@@ -23,6 +23,7 @@ from kschedx.answers.nodes.fragile import (
 )
 from kschedx.answers.nodes.known_cases import KnownCases
 from kschedx.answers.nodes.node_cases import Case, SimulatedCase, entry_key
+from kschedx.answers.question.needed_configs import look_up_for_workloads, workloads_on
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
@@ -31,6 +32,7 @@ from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.changes.scenarios.drain.maintenance import Maintenance
 from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.scheduling.placement import ZONE, is_zone_label
 from kschedx.model.cluster.wording.names import topology_word
@@ -65,7 +67,7 @@ class CaseRunner(Record, dict=True):
         drain = partial(
             Maintenance,
             self._control_plane,
-            self.snapshot,
+            self._cluster,
             options=plan.options,
             timing=plan.timing,
         )
@@ -97,7 +99,7 @@ class CaseRunner(Record, dict=True):
         zones = {self.snapshot.all(Node)[name].labels.get(ZONE) for name in self.nodes} - {None}
         if each is None and len(zones) > 1:
             label = ZONE
-        fail = partial(failure_of_nodes, self._control_plane, self.snapshot)
+        fail = partial(failure_of_nodes, self._control_plane, self._cluster)
         cases: list[Case] = []
         if is_by_node:
             cases += [Case(name, (name,), fail((name,), plan)) for name in sorted(self.nodes)]
@@ -119,10 +121,22 @@ class CaseRunner(Record, dict=True):
         )
 
     @cached_property
+    def _looked_up(self) -> tuple[Snapshot, tuple[Assumption, ...]]:
+        """The result of asking for the ConfigMaps and Secrets of all pods that a case may move."""
+        return look_up_for_workloads(
+            workloads_on(self.nodes, self.snapshot), self.snapshot, self.setup
+        )
+
+    @property
+    def _cluster(self) -> Snapshot:
+        """The snapshot in which the cases are simulated."""
+        return self._looked_up[0]
+
+    @cached_property
     def _control_plane(self) -> ControlPlane:
-        plane = control_plane_of(self.setup, self.snapshot)
+        plane = control_plane_of(self.setup, self._cluster)
         # The control plane caches the initial state, so all cases share this work.
-        plane.initial_state(self.snapshot)
+        plane.initial_state(self._cluster)
         return plane
 
     def _nodes_by_label_value(self, label: str) -> Mapping[str, Sequence[str]]:
@@ -143,7 +157,7 @@ class CaseRunner(Record, dict=True):
 
     def _simulate_cases(self, cases: Sequence[Case], progress_label: str) -> list[SimulatedCase]:
         """Return the result of each case. A case is not simulated if others imply its result."""
-        known = KnownCases(self._control_plane, self.snapshot)
+        known = KnownCases(self._control_plane, self._cluster)
         results: dict[tuple[str, str], SimulatedCase] = {}
 
         def simulate(batch: Iterable[Case]) -> None:
@@ -181,13 +195,19 @@ class CaseRunner(Record, dict=True):
         `noun` is the word for one case: "drain" or "loss".
         """
         cases = _worst_first([result.report for result in results])
+        _, unread_configs = self._looked_up
+        assessment = Assessment.combine([case.assessment for case in cases])
         return partial(
             NodeCaseList,
             scheduler=self.setup.scheduler.name,
             version_assumed=self.setup.version_assumed,
             outcome=cases[0].outcome,
-            assessment=Assessment.combine([case.assessment for case in cases]),
-            rows=(*doubt_rows(results), *self.setup.doubt_rows(self.snapshot)),
+            assessment=replace(assessment, assumptions=unread_configs),
+            rows=(
+                *doubt_rows(results),
+                *assumption_rows(unread_configs),
+                *self.setup.doubt_rows(self.snapshot),
+            ),
             outlook=closing_sentences(results, noun),
             effects=worst_per_workload(effect for case in cases for effect in case.effects),
             cases=tuple(cases),

@@ -35,6 +35,7 @@ from kschedx.rows.effects import loss_clause
 from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:  # These modules are loaded only by the few commands that need them.
+    from kschedx.input.live.config_objects import ConfigFinder
     from kschedx.input.live.metrics import MetricsReader
     from kschedx.replay.simulate.control_plane import ControlPlane
 
@@ -63,6 +64,8 @@ class Setup(Record):
     """For each pod that the what-if changes have stopped, its workload."""
     read_metrics: MetricsReader | None = None
     """The function that asks a live cluster what pods use; None if it has no metrics API."""
+    config_finder: ConfigFinder | None = None
+    """What asks a live cluster whether ConfigMaps and Secrets exist; None for other input."""
 
     def view_of(self, snapshot: Snapshot, scheduler: Scheduler) -> ClusterView:
         """Return the view of the snapshot, with requests counted as this scheduler counts them."""

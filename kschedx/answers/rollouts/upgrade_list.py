@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.remedies.new_nodes.models import new_nodes_by_size
+from kschedx.answers.question.needed_configs import look_up_for_workloads
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.rollouts.uncertain_outcome import (
     format_as_paragraph,
@@ -44,10 +45,12 @@ from kschedx.changes.scenarios.rollout.new_pods import (
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary, assumption_row
 from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.assumption import assumption_rows
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.startup.required_objects import lacks_requirement
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.operators import operator_of_pod
@@ -99,6 +102,9 @@ def simulate_all(
     Raises KschedxError if no workloads were read.
     """
     options = replace(options, with_fixes=False, simulates_rollback=False, with_outlook=False)
+    snapshot, unread_configs = look_up_for_workloads(
+        rollables(snapshot, namespace), snapshot, setup
+    )
     control_plane = control_plane_of(setup, snapshot)
     state = control_plane.initial_state(snapshot)
     cluster = state.cluster
@@ -128,7 +134,9 @@ def simulate_all(
         summaries = []
         for workload in part:
             on_progress("workloads", next(progress_counter), len(workloads))
-            if not options.never_ready and _is_safe_without_simulation(workload, capacity_proof):
+            if not options.never_ready and _is_safe_without_simulation(
+                workload, capacity_proof, snapshot
+            ):
                 name = ObjectName.of(workload)
                 summary = RolloutSummary(name, RolloutOutcome.COMPLETES, proved=True)
                 basis = CONTROLLERS[type(workload)].value.model_basis
@@ -180,6 +188,7 @@ def simulate_all(
             *map(
                 assumption_row, _describe_health_assumptions(snapshot, workloads, rollouts, options)
             ),
+            *assumption_rows(unread_configs),
             *shared_rows(options, snapshot, setup),
             *Assessment.combine([rollout.assessment for rollout in rollouts]).check_rows(),
         ),
@@ -190,12 +199,15 @@ def simulate_all(
     )
 
 
-def _is_safe_without_simulation(workload: Rollable, capacity_proof: CapacityProof) -> bool:
+def _is_safe_without_simulation(
+    workload: Rollable, capacity_proof: CapacityProof, snapshot: Snapshot
+) -> bool:
     """Return whether spare capacity proves that the rollout completes and keeps enough pods up."""
     return (
         capacity_proof.proves_completion(workload)
         and capacity_proof.keeps_enough_ready(workload)
         and not capacity_proof.needs_simulation(workload)
+        and not lacks_requirement(workload, snapshot)
     )
 
 
@@ -335,6 +347,7 @@ def simulate_together(
     snapshot: Snapshot, items: Sequence[Rollable], setup: Setup, options: UpgradeOptions
 ) -> RolloutList:
     """Simulate workloads that change at the same time, and return one summary for each."""
+    snapshot, unread_configs = look_up_for_workloads(items, snapshot, setup)
     common_rows = shared_rows(options, snapshot, setup)
     # The list itself says what concerns the whole change, so the single reports leave that out.
     for_one = replace(
@@ -369,15 +382,16 @@ def simulate_together(
         if why := reasons.get(rollout.workload):
             rollouts[position] = _summarize_uncertain_rollout(rollout, why)
     reason_rows = (row for why in reasons.values() for row in why.rows)
-    combined = Assessment.combine([report.assessment for report in reports])
-    assumption_rows = (row for row in combined.rows() if row.label is Label.ASSUMES)
+    assessments = [report.assessment for report in reports]
+    combined = Assessment.combine([*assessments, Assessment(assumptions=unread_configs)])
+    assumes_rows = (row for row in combined.rows() if row.label is Label.ASSUMES)
     common_assumptions = set.intersection(*(set(report.assumptions) for report in reports))
     return RolloutList(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         rollouts=tuple(rollouts),
         together=True,
-        rows=in_label_order((*reason_rows, *common_rows, *assumption_rows, *combined.check_rows())),
+        rows=in_label_order((*reason_rows, *common_rows, *assumes_rows, *combined.check_rows())),
         assumptions=tuple(text for text in reports[0].assumptions if text in common_assumptions),
         not_checked=options.not_checked,
     )

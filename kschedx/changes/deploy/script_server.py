@@ -13,7 +13,7 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.startup.required_objects import required_by_ready_pods
+from kschedx.model.cluster.startup.required_objects import is_shown_missing, required_by_ready_pods
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.requirements import RequiredObject
@@ -41,6 +41,8 @@ class ScriptServer(Server):
         """The StatefulSets for whose update by an operator the script has waited."""
         self.written: set[tuple[str, str]] = set()
         """The kind and name of each written or deleted object. With a selector, the name is ""."""
+        self.assumed_configs: set[ObjectName] = set()
+        """The objects that `is_known_to_exist` knows only from Ready pods. Copies share the set."""
         self.corrections: Sequence[FieldCorrection] = ()
         """The changes that the tested fix makes to the requests of the current line."""
         self.helm_arguments: Mapping[int, Sequence[str]] = {}
@@ -93,6 +95,10 @@ class ScriptServer(Server):
         with_namespace = (Namespace.kind_name, name.namespace)
         return not self.written.isdisjoint((by_name, by_selector, with_namespace))
 
+    def is_known_to_be_gone(self, kind: str, namespace: str, name: str) -> bool:
+        """Return whether the input proves that the cluster lacks a ConfigMap or a Secret."""
+        return is_shown_missing(RequiredObject(kind, name), namespace, self.initial)
+
     def is_known_to_exist(self, kind: str, namespace: str, name: str) -> bool:
         """Return whether an object that snapshots do not hold, such as a Secret, is known to exist.
 
@@ -105,4 +111,9 @@ class ScriptServer(Server):
         initial_cluster = self.initial
         if kind == "ConfigMap" and f"{namespace}/{name}" in initial_cluster.other_config_maps:
             return True
-        return RequiredObject(kind, name) in required_by_ready_pods(initial_cluster, namespace)
+        if self.is_known_to_be_gone(kind, namespace, name):
+            return False
+        if RequiredObject(kind, name) not in required_by_ready_pods(initial_cluster, namespace):
+            return False
+        self.assumed_configs.add(ObjectName(kind, namespace, name))
+        return True

@@ -24,6 +24,7 @@ from kschedx.changes.scenarios.drain.report import DrainSummary
 from kschedx.changes.scenarios.rollout.report import RolloutRun, Search
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DRAIN, Doubt, Issue, Obstacle, Risk, Verdict
 from kschedx.model.api.meta import Object
@@ -148,6 +149,8 @@ class ChangeResult(Record, dict=True):
     notes: Sequence[str] = ()
     without_room_anyway: Collection[ObjectName] = ()
     """The written CronJobs whose next run has no room, which is not the fault of the change."""
+    unread_configs: tuple[Assumption, ...] = ()
+    """The ConfigMaps and Secrets of the new pods about which the live cluster would not tell."""
 
     @cached_property
     def worst_run(self) -> Simulated:
@@ -329,10 +332,11 @@ class ChangeResult(Record, dict=True):
         ]
         assessment = Assessment.of_issues(self.issues)
         if not (self.writes or rolled_out):
-            return assessment
+            return replace(assessment, assumptions=self.unread_configs)
         from kschedx.changes.detection.assumptions import assumptions_of
 
-        return replace(assessment, assumptions=assumptions_of(self.writes, rolled_out, self.before))
+        assumptions = assumptions_of(self.writes, rolled_out, self.before)
+        return replace(assessment, assumptions=(*assumptions, *self.unread_configs))
 
 
 Detector = Callable[[ChangeResult], Iterable[Issue]]

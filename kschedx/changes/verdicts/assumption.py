@@ -36,28 +36,48 @@ class Assumption(Record):
     """A sentence on what happens if its new pods never become Ready; may be empty."""
     has_pods: Hidden[bool] = False
     """Whether the object has a pod template, as a workload does."""
+    is_unread: Hidden[bool] = False
+    """Whether the object is a ConfigMap or Secret that new pods need and the user may not read."""
 
     @published
     def message(self) -> str:
         """A clause on what is assumed."""
+        if self.is_unread:
+            return _existence_clause([self])
         return ", and that ".join(_clauses([self]))
 
 
+def summary_rows(assumptions: Sequence[Assumption]) -> Iterator[Row]:
+    """Yield one row for all changes that are assumed to work, and one for all unread objects."""
+    if changes := [assumption for assumption in assumptions if not assumption.is_unread]:
+        with_pods = [assumption for assumption in changes if assumption.has_pods]
+        if_not = with_pods[0].if_not if len(with_pods) == 1 else _describe_worst_case(with_pods)
+        combined = _assumes_row(", and that ".join(_clauses(changes)), if_not)
+        yield replace(combined, is_detail=all(map(_changes_only_timing, changes)))
+    if unread := [assumption for assumption in assumptions if assumption.is_unread]:
+        yield _assumes_row(_existence_clause(unread), "")
+
+
 def assumption_rows(assumptions: Sequence[Assumption]) -> Iterator[Row]:
-    """Yield one row for all assumptions. If there are several, --details adds a row for each."""
-    if not assumptions:
+    """Yield the `summary_rows`. If there are several changes, --details adds a row for each."""
+    yield from summary_rows(assumptions)
+    changes = [assumption for assumption in assumptions if not assumption.is_unread]
+    if len(changes) == 1:
         return
-    with_pods = [assumption for assumption in assumptions if assumption.has_pods]
-    if_not = with_pods[0].if_not if len(with_pods) == 1 else _describe_worst_case(with_pods)
-    combined = _assumes_row(", and that ".join(_clauses(assumptions)), if_not)
-    yield replace(combined, is_detail=all(map(_changes_only_timing, assumptions)))
-    if len(assumptions) == 1:
-        return
-    for assumption in assumptions:
+    for assumption in changes:
         # The clause on an image does not name the object.
         subject = f"for {assumption.object}, " if assumption.images else ""
         row = _assumes_row(assumption.message, assumption.if_not).as_detail()
         yield replace(row, text=f"{subject}{row.text}")
+
+
+def _existence_clause(unread: Sequence[Assumption]) -> str:
+    """Return a clause such as "Secret a/b, which you may not read, still exists"."""
+    names = [str(assumption.object) for assumption in unread]
+    if len(names) > _MAX_NAMED:
+        names[_MAX_NAMED:] = [f"{len(names) - _MAX_NAMED} more"]
+    verb = inflect(len(unread), "exists", "exist")
+    return f"{join_all(names)}, which you may not read, still {verb}"
 
 
 def _changes_only_timing(assumption: Assumption) -> bool:

@@ -91,9 +91,10 @@ def with_server_answers(
 
 def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConnection) -> Snapshot:
     """Return the snapshot with the key names of the Secrets and ConfigMaps that the writes need."""
-    names = required_config_objects(writes, snapshot)[:_MAX_OBJECTS]
+    keys_by_name = dict(snapshot.config_data_keys)  # the objects of --with replace the real ones
+    required = required_config_objects(writes, snapshot)
+    names = [name for name in required if name not in keys_by_name][:_MAX_OBJECTS]
     results = in_parallel(lambda name: read_keys(cluster, *name), names, MAX_PARALLEL_REQUESTS)
-    keys_by_name: dict[tuple[str, str, str], frozenset[str] | None] = {}
     immutable = set()
     for name, result in zip(names, results, strict=True):
         # If the keys cannot be read, the result says whether the object may exist all the same.

@@ -28,6 +28,7 @@ from kschedx.cli.printing.progress import progress_bar
 
 if TYPE_CHECKING:
     from kschedx.input.live.access import ClusterAccess
+    from kschedx.input.live.config_objects import ConfigFinder
     from kschedx.input.live.lister import PodListener
     from kschedx.input.live.metrics import MetricsReader
     from kschedx.model.api.meta import Object
@@ -131,6 +132,14 @@ class LiveCluster:
         from kschedx.input.live.metrics import read_metrics
 
         return partial(read_metrics, self.access.connect)
+
+    def config_finder(self, snapshot: "Snapshot") -> "ConfigFinder | None":
+        """Return what asks for ConfigMaps and Secrets; None unless `snapshot` is of the cluster."""
+        if not snapshot.is_from_api_server:
+            return None
+        from kschedx.input.live.config_objects import ConfigFinder
+
+        return ConfigFinder(self.access.connect)
 
     def add_server_answers(
         self,

@@ -183,7 +183,9 @@ def read_cluster_and_setup(
             else _source_name(sources, live, snapshot, setup.server_release)
         )
         setup = replace(setup, known_cluster=head_start.view_of(snapshot), source=source)
-    setup = replace(setup, read_metrics=live.metrics_reader(base))
+    setup = replace(
+        setup, read_metrics=live.metrics_reader(base), config_finder=live.config_finder(base)
+    )
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
     if with_reactions and (added_files or without):

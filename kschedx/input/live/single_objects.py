@@ -1,9 +1,9 @@
 """Requests about single objects of any kind, for --dry-run=server and --read-keys.
 
 With --dry-run=server, kschedx sends a manifest to the API server as a dry run, to learn whether it
-would be admitted. With --read-keys, it looks up which keys a Secret or a ConfigMap has. A refusal
-or a timeout is not raised, but returned as a `Reply`; status 0 means that there was no usable
-response.
+would be admitted. With --read-keys, it looks up which keys a Secret or a ConfigMap has. A refusal,
+or the timeout of a dry run, is not raised, but returned as a `Reply`; status 0 means that there was
+no usable response.
 """
 
 import re
@@ -17,6 +17,7 @@ import msgspec
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.input.live.client import ClusterConnection, HttpResponse, NoAnswerError
+from kschedx.input.live.retries import RetryingReader
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.snapshot.admission.requirements import data_keys_in
@@ -99,8 +100,8 @@ def _is_served_locally(
 
 
 def get(cluster: ClusterConnection, path: str) -> Reply:
-    """Read one object. Raises KschedxError if the server is not trusted, or refuses the login."""
-    return _send_request(lambda: cluster.get(path))
+    """Read one object. Raises KschedxError if the server keeps failing, or refuses the login."""
+    return _send_request(lambda: RetryingReader(cluster).get_object(path))
 
 
 def send_dry_run(
@@ -110,7 +111,7 @@ def send_dry_run(
     body: tuple[str, Any],
     query: Mapping[str, str],
 ) -> Reply:
-    """Send a write request as a dry run. Raises KschedxError as `get` does.
+    """Send a write request as a dry run. Raises KschedxError if the login is refused.
 
     `body` is the content type, and the value to encode as JSON.
     """

@@ -251,9 +251,9 @@ class Snapshot(Record):
     config_data_keys: Mapping[tuple[str, str, str], frozenset[str] | None] = field(
         default_factory=dict
     )
-    """The data keys of the objects that --read-keys has read, by kind, namespace and name.
+    """The data keys of the objects of --read-keys and --with, by kind, namespace and name.
 
-    None means that the object does not exist.
+    None means that the live cluster was asked for the object, and that it does not exist.
     """
     immutable_objects: frozenset[tuple[str, str, str]] = frozenset()
     """The objects in `config_data_keys` that have `immutable: true`, so they cannot gain a key."""

@@ -17,6 +17,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, data_keys_in
 from kschedx.model.snapshot.bare_names import full_name
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -76,8 +77,14 @@ def _with_added(snapshot: Snapshot, added: Snapshot) -> Snapshot:
         if any(listed == kind for listed, _, _ in snapshot.untyped_objects)
         and (not namespace or snapshot.has_listed_untyped(kind, namespace))
     }
+    added_keys = {
+        address: frozenset(data_keys_in(added.untyped_object(*address)))
+        for address in added.untyped_objects
+        if address[0] in CONFIG_KINDS and address not in configuration
+    }
     return replace(
         server.snapshot,
+        config_data_keys={**snapshot.config_data_keys, **added_keys},
         untyped_objects={**snapshot.untyped_objects, **configuration},
         what_if_added=(*snapshot.what_if_added, *names),
         notes=(*snapshot.notes, *added.notes),

@@ -19,9 +19,13 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.startup.pod_starts import PodStart
-from kschedx.model.cluster.startup.required_objects import deleted_account_obstacles
+from kschedx.model.cluster.startup.required_objects import (
+    deleted_account_obstacles,
+    lacks_requirement,
+)
 from kschedx.model.cluster.startup.start_obstacles import OS_LABEL, StartObstacle
 from kschedx.model.cluster.startup.started_pods import has_started, sources_of
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.requirements import REQUIRES_ANNOTATION
 from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, start_settings_of
@@ -39,6 +43,8 @@ class _TemplateHistory(NamedTuple):
     """The workload, or its earlier revision, that has the template's probes and references."""
     has_started: bool
     """Whether a real pod of the template has started."""
+    lacks_requirement: bool
+    """Whether the input shows that a ConfigMap, Secret or key of the template is gone."""
 
 
 class StartChecks:
@@ -56,6 +62,10 @@ class StartChecks:
         """For each workload in `doubts`, the check that can be repeated to settle the doubt."""
         self._histories: dict[tuple[Owner | None, str], _TemplateHistory] = {}
         """By a pod's controller and revision label, the results of `_history_of`."""
+        self.checked: dict[Hashable, tuple[Object, Object | None]] = {}
+        """The source of each template that got a new pod, and its workload before the change."""
+        self.assumed_configs: set[ObjectName] = set()
+        """The ConfigMaps and Secrets that a script's commands have taken to exist."""
         self.created_accounts: set[str] = set()
         """The keys of the ServiceAccounts that the simulated change has written."""
         self.doubts: dict[Owner, StartObstacle] = {}
@@ -92,11 +102,12 @@ class StartChecks:
             source = stored = known.source
             if source is not original or self._store.workloads.get(owner) is original:
                 history = known
+        if not self._initial.has_pod_on_node(live):
+            self.checked[live.owner or owner, live.revision, history is None] = (source, stored)
         is_proven = history is not None and history.has_started
-        # A stored template raises no doubt, unless the objects that it refers to have changed, or
-        # the keys of those objects were read (--read-keys).
+        # A stored template raises no doubt, unless what it refers to has changed or is gone.
         is_as_before = history is not None and not (
-            cluster.config_data_keys or self.required_objects_changed(cluster)
+            history.lacks_requirement or self.required_objects_changed(cluster)
         )
         if is_as_before and is_proven:
             return None
@@ -131,9 +142,11 @@ class StartChecks:
         key = live.owner, live.revision
         if key not in self._histories:
             pods = self._initial.store.pods_of(live.owner) if live.owner else []
+            source = sources_of([live.pod], workload, self._initial.snapshot)[0]
             self._histories[key] = _TemplateHistory(
-                sources_of([live.pod], workload, self._initial.snapshot)[0],
+                source,
                 any(has_started(old.pod) for old in pods if old.revision == live.revision),
+                lacks_requirement(source, self._initial.snapshot),
             )
         return self._histories[key]
 

@@ -8,12 +8,14 @@ if the change takes it away, or if its kind was really read. Otherwise it is in 
 What the workload required before the change is assumed to exist too, unless its kubelets report it
 as missing, or a dump lacks it and no pod has ever started with it.
 
-The option `--read-keys` reads the names of the keys from the cluster. What it finds counts more
-than a Ready pod, which may have started before the object was deleted.
+A Ready pod may have started before the object was deleted. So three things count more: the reply of
+a live cluster that the object does not exist, the keys that `--read-keys` has read, and a dump that
+has all ConfigMaps of the namespace.
 
 In a snapshot, `written_configs` has the objects that the change writes or deletes,
-`config_data_keys` has what `--read-keys` found (None for a missing object), and `untyped_object`
-returns an object of a dump. A `RequiredObject` with an empty `key` stands for the whole object.
+`config_data_keys` has what a live cluster has shown (None for a missing object), and
+`untyped_object` returns an object of a dump. A `RequiredObject` with an empty `key` stands for the
+whole object.
 """
 
 from collections.abc import Container, Iterator
@@ -21,7 +23,7 @@ from enum import Enum
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.model.api.core import ServiceAccount
+from kschedx.model.api.core import ConfigMap, ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.revision import Revision
@@ -85,7 +87,7 @@ class RequiredObjects(Record, dict=True):
         """Yield an obstacle for each required object or key that is missing or in doubt."""
         has_evidence = (
             self.cluster.written_configs
-            or self.cluster.config_data_keys
+            or lacks_requirement(self.source, self.cluster)
             or self._missing_before_change
         )
         if self.source is self.stored and not has_evidence:
@@ -109,6 +111,16 @@ class RequiredObjects(Record, dict=True):
                     missing.key and written and lack in (_Lack.ABSENT, _Lack.DELETED)
                 ),
             )
+
+    def assumed_objects(self) -> Iterator[RequiredObject]:
+        """Yield the required objects that are taken to exist only because pods have needed them."""
+        cluster = self.cluster
+        for wanted in requirements_of(self.source, cluster) or ():
+            target = wanted.without_key
+            address = (target.kind, self.source.namespace, target.name)
+            is_known = target == _ROOT_CA.without_key or address in cluster.config_data_keys
+            if not (is_known or wanted.may_be_needless) and self._is_in_use(target):
+                yield target
 
     def _compare_keys(self, target: RequiredObject) -> KeyMismatch | None:
         """Compare the keys that the ConfigMap or Secret `target` has with those that the pods need.
@@ -180,8 +192,9 @@ class RequiredObjects(Record, dict=True):
         # The change leaves the object or key as it was. Did it exist before?
         if wanted.may_be_needless or self.cluster.invented_node_count:
             return None  # the pod may start without it, or there is no real cluster to look at
-        is_read = (wanted.kind, self.source.namespace, wanted.name) in self.cluster.config_data_keys
-        if not is_read and self._is_in_use(wanted):
+        if self._is_in_use(wanted) and not is_shown_missing(
+            wanted, self.source.namespace, self.cluster
+        ):
             return None
         return self._problem_in_input(wanted)
 
@@ -222,7 +235,7 @@ class RequiredObjects(Record, dict=True):
         return settings is not None and wanted in settings.setup.variables
 
     def _problem_in_input(self, wanted: RequiredObject) -> tuple[RequiredObject, _Lack] | None:
-        """Like `_find_problem`, but judged only by what a dump or `--read-keys` shows."""
+        """Like `_find_problem`, but judged only by what a dump or the live cluster shows."""
         cluster = self.cluster
         namespace = self.source.namespace
         address = wanted.kind, namespace, wanted.name
@@ -269,6 +282,36 @@ class RequiredObjects(Record, dict=True):
         )
 
 
+def lacks_requirement(item: Object, cluster: Snapshot) -> bool:
+    """Return whether the input shows that something is gone which the pods of `item` require."""
+    if not (cluster.config_data_keys or _has_all_config_maps(item.namespace, cluster)):
+        return False  # a shortcut, since finding the requirements means decoding the object
+    required = requirements_met_by_running(item, cluster)
+    return any(is_shown_missing(wanted, item.namespace, cluster) for wanted in required)
+
+
+def is_shown_missing(wanted: RequiredObject, namespace: str, cluster: Snapshot) -> bool:
+    """Return whether the input proves that an object or key is gone, even if Ready pods use it."""
+    address = (wanted.kind, namespace, wanted.name)
+    if address in cluster.config_data_keys:
+        keys = cluster.config_data_keys[address]
+        return keys is None or bool(wanted.key and wanted.key not in keys)
+    return (
+        wanted.kind == _ROOT_CA.kind
+        and _has_all_config_maps(namespace, cluster)
+        and cluster.get(ConfigMap, f"{namespace}/{wanted.name}") is None
+        and _dump_lacks(wanted, namespace, cluster)
+    )
+
+
+def _has_all_config_maps(namespace: str, cluster: Snapshot) -> bool:
+    """Return whether a dump has a whole list of the ConfigMaps in a namespace.
+
+    Nobody picks `kube-root-ca.crt` by its name or by a label, so only such a list has it.
+    """
+    return (_ROOT_CA.kind, namespace, _ROOT_CA.name) in cluster.untyped_objects
+
+
 def _is_among(wanted: RequiredObject, missing: set[RequiredObject]) -> bool:
     return wanted in missing or wanted.without_key in missing
 
@@ -281,7 +324,10 @@ def _known_missing(item: Object | None, cluster: Snapshot) -> set[RequiredObject
 
 
 def _missing_in_dump(item: Object, cluster: Snapshot) -> set[RequiredObject]:
-    """Return what a workload requires and a dump lacks, unless a pod has started with it."""
+    """Return what a workload requires and a dump lacks.
+
+    If a pod has started with it, the dump must be known to have all objects of that kind.
+    """
     namespace = item.namespace
     # Without all pods, the input cannot show that none has started.
     if not cluster.untyped_objects or cluster.lacks_pods or not cluster.was_read(Pod, namespace):
@@ -297,7 +343,8 @@ def _missing_in_dump(item: Object, cluster: Snapshot) -> set[RequiredObject]:
         for wanted in proven
         if not wanted.key and _dump_lacks(wanted, namespace, cluster)
     }
-    return {wanted for wanted in absent - proven if wanted.kind not in partly_listed}
+    never_met = {wanted for wanted in absent - proven if wanted.kind not in partly_listed}
+    return never_met | {wanted for wanted in absent if is_shown_missing(wanted, namespace, cluster)}
 
 
 def _dump_lacks(wanted: RequiredObject, namespace: str, cluster: Snapshot) -> bool:

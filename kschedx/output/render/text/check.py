@@ -15,7 +15,7 @@ from typing import Final
 from rich.cells import cell_len
 
 from kschedx.base.words import as_sentence, join_few_names, join_names
-from kschedx.changes.verdicts.assumption import assumption_rows
+from kschedx.changes.verdicts.assumption import assumption_rows, summary_rows
 from kschedx.findings.findings import Severity
 from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.output.render import tones
@@ -125,10 +125,8 @@ def _write_clean_pass(page: Page, report: CheckReport, tone: str) -> None:
         page.write_prose(source, style="quiet")
     if report.rolled_out:
         page.write_prose(f"It rolls out {join_few_names(list(map(str, report.rolled_out)))}.")
-    # The first row sums up all assumptions.
-    first_assumption = next(assumption_rows(report.assumptions), None)
-    if first_assumption is not None:
-        page.write_prose(f"It assumes {first_assumption.text}.")
+    for row in summary_rows(report.assumptions):
+        page.write_prose(f"It assumes {row.text}.")
     for note in report.limits:
         page.write_prose(as_sentence(note))
     # A snapshot keeps no commands or environment variables, so only --base can show their change.

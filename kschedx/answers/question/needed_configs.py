@@ -1,0 +1,188 @@
+"""Asks a live cluster whether the ConfigMaps and Secrets of a change's new pods still exist.
+
+A simulation takes an object to exist if running pods require it. But somebody may have deleted it
+since they started, and then a restart or a drain leaves pods that cannot start. Only such objects
+are asked for, so the author of a change cannot use kschedx to find out which other Secrets exist.
+
+The change is simulated first, which shows whose pods are new. It is simulated again only if an
+object is gone. An answer that lists many changes asks once for all of them, beforehand.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator
+from typing import TYPE_CHECKING, TypeVar
+
+from kschedx.answers.question.setup import Setup
+from kschedx.base.record import Record, replace
+from kschedx.base.work import work_checkpoint
+from kschedx.changes.deploy.target import SAME
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.runs import as_script_run
+from kschedx.changes.verdicts.assumption import Assumption
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.cluster.mutations.example import example_workload_of, stored_workload
+from kschedx.model.cluster.startup.required_objects import RequiredObjects
+from kschedx.model.cluster.startup.started_pods import sources_of
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import (
+    Owner,
+    is_one_per_node,
+    owner_of,
+    pods_of,
+    templates_of,
+)
+from kschedx.model.snapshot.snapshot import Snapshot
+
+if TYPE_CHECKING:
+    from kschedx.changes.deploy.manifests.simulated import SimulatedApply
+
+T = TypeVar("T")
+Template = tuple[Object, Object | None]
+"""The object that has the references of new pods, and its workload before the change, if any."""
+
+
+class NeededConfigs(Record):
+    """The ConfigMaps and Secrets that a simulation has taken to exist."""
+
+    of_pods: frozenset[ObjectName] = frozenset()
+    """Those that new pods require, and that the change does not write."""
+    written: frozenset[ObjectName] = frozenset()
+    """Those that the change writes. Whether they exist decides what the write does."""
+
+    @classmethod
+    def of(cls, templates: Iterable[Template], after: Snapshot) -> NeededConfigs:
+        """Return what the pods of some templates need. `after` is the cluster after the change."""
+        names = frozenset(
+            ObjectName(wanted.kind, source.namespace, wanted.name)
+            for source, stored in templates
+            for wanted in RequiredObjects(source, stored, after).assumed_objects()
+        )
+        written = frozenset(name for name in names if after.written_config(*name.as_tuple))
+        return cls(names - written, written)
+
+
+def look_up(
+    needed: NeededConfigs, snapshot: Snapshot, setup: Setup
+) -> tuple[Snapshot, tuple[Assumption, ...]]:
+    """Return the snapshot with the objects that are gone, and an assumption for each unread one.
+
+    If nothing is gone, the snapshot is the same object. Raises KschedxError if the server fails.
+    """
+    if setup.config_finder is None:
+        return snapshot, ()
+    known = snapshot.config_data_keys
+    names = {name for name in needed.of_pods | needed.written if name.as_tuple not in known}
+    exists = setup.config_finder.find(names)
+    unread = sorted(names - needed.written - exists.keys())
+    if gone := sorted(name.as_tuple for name in exists if not exists[name]):
+        snapshot = replace(snapshot, config_data_keys={**known, **dict.fromkeys(gone)})
+    return snapshot, tuple(Assumption(name, is_unread=True) for name in unread)
+
+
+def look_up_for_workloads(
+    workloads: Iterable[Object], snapshot: Snapshot, setup: Setup
+) -> tuple[Snapshot, tuple[Assumption, ...]]:
+    """Like `look_up`, for the next pods of workloads that the cluster has, or of new versions."""
+    if setup.config_finder is None:
+        return snapshot, ()
+    templates = (pair for item in workloads for pair in _templates_of_workload(item, snapshot))
+    return look_up(NeededConfigs.of(templates, snapshot), snapshot, setup)
+
+
+def simulate_with_needed_configs(
+    simulate: Callable[[Snapshot], T],
+    needs_of: Callable[[T], NeededConfigs],
+    snapshot: Snapshot,
+    setup: Setup,
+) -> tuple[T, tuple[Assumption, ...]]:
+    """Return the result of `simulate` once it assumes nothing that is gone, and what is unread."""
+    restore_work_limit = work_checkpoint()
+    while True:
+        result = simulate(snapshot)
+        if setup.config_finder is None:
+            return result, ()
+        # Without an object, the change may take another course, in which other pods are new.
+        with_gone, unread = look_up(needs_of(result), snapshot, setup)
+        if with_gone is snapshot:
+            return result, unread
+        snapshot = with_gone
+        restore_work_limit()  # the discarded result must not use up the limit of the next
+
+
+def assess_with_needed_configs(
+    assess_in: Callable[[Snapshot], ChangeResult], snapshot: Snapshot, setup: Setup
+) -> ChangeResult:
+    """Return `assess_in(snapshot)`, given what the live cluster says about the new pods' needs."""
+    result, unread = simulate_with_needed_configs(assess_in, _needs_of_change, snapshot, setup)
+    return replace(result, unread_configs=unread) if unread else result
+
+
+def _needs_of_change(result: ChangeResult) -> NeededConfigs:
+    templates = [pair for run in result.runs for pair in run.world.starts.checked.values()]
+    # A fix may get a node for the pods of a stuck rollout, and must not promise that they start.
+    templates += ((rollout.worst_run.item, rollout.stored) for rollout in result.rollouts)
+    script = as_script_run(result.worst_run)
+    if script is None:
+        return NeededConfigs.of(templates, result.world.snapshot)
+    for write in script.deferred_writes.values():
+        old = write.before.typed_object
+        if isinstance(write.item, PodOwner) and _has_new_template(write.item, old):
+            templates.append((write.item, old))
+    needed = NeededConfigs.of(templates, result.world.snapshot)
+    written = result.world.starts.assumed_configs - needed.of_pods
+    return replace(needed, written=needed.written | written)
+
+
+def needs_of_apply(applied: SimulatedApply) -> NeededConfigs:
+    """Return what `check` has taken to exist. It simulates most rollouts apart, or not at all."""
+    plan = applied.plan
+    templates = list(applied.world.starts.checked.values())
+    for target in applied.targets:
+        if (cron_job := target.stored_cron_job) is None:
+            if target.difference != SAME:
+                templates.append((target.item, target.before))
+        elif _has_new_template(target.item, cron_job):
+            templates.append((target.item, cron_job))
+    templates += ((hook.item, None) for hook in plan.manifests.hooks)
+    before = plan.before
+    if nodes := plan.manifests.applied_objects.all(Node):
+        # A new taint evicts the node's pods. Without an old one, the node gets waiting pods.
+        workloads = (*workloads_on((*nodes, ""), before), *before.all(DaemonSet).values())
+        templates += (pair for item in workloads for pair in _templates_of_workload(item, before))
+    return NeededConfigs.of(templates, applied.after)
+
+
+def workloads_on(nodes: Collection[str], snapshot: Snapshot) -> Iterator[Object]:
+    """Yield the workloads with a pod that could move from one of the nodes; "" is for no node."""
+    names = set(nodes)
+    on_nodes = (pod for pod in snapshot.all(Pod).values() if pod.spec.node_name in names)
+    pods = (pod for pod in on_nodes if not (pod.terminal or is_one_per_node(pod)))
+    owners: dict[Owner | None, None] = {}
+    for pod in pods:
+        # The Job of a CronJob replaces its pod itself, from its own template.
+        owners[owner_of(pod.metadata)] = None
+        owners[example_workload_of(pod, snapshot)] = None
+    yield from filter(None, (stored_workload(owner, snapshot) for owner in owners))
+
+
+def _templates_of_workload(item: Object, snapshot: Snapshot) -> Iterator[Template]:
+    """Yield a workload's template, and those of its earlier revisions that still have pods."""
+    stored = stored_workload(Owner.of(item), snapshot)
+    yield item, stored
+    if stored is not None:
+        for source in sources_of(pods_of(snapshot, stored), stored, snapshot):
+            if source is not item:
+                yield source, source
+
+
+def _has_new_template(item: Object, old: Object | None) -> bool:
+    if old is None:
+        return True
+    return [template.spec for template in templates_of(item)] != [
+        template.spec for template in templates_of(old)
+    ]
