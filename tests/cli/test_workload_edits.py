@@ -117,11 +117,11 @@ def test_list_counts_possible_deadlocks_apart_from_certain_ones():
         ("--requests gpu=1", "or DOMAIN/NAME, such as nvidia.com/gpu"),
     ],
 )
-def test_name_that_is_no_resource_is_an_error(line, hint):
+def test_name_that_is_no_resource_is_refused(line, hint):
     answer = upgrade(f"deploy/web {line}")
 
-    assert (answer.code, answer.out) == (2, "")
-    assert hint in flat(answer.err)
+    assert answer.code == 3
+    assert hint in flat(answer.out + answer.err)
 
 
 @pytest.mark.parametrize(

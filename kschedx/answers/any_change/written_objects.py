@@ -12,19 +12,13 @@ from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
-from kschedx.changes.deploy.request import Request
-from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.dry_runs.questions import with_real_pod
-from kschedx.replay.apiserver.merging.patches import strategically_patched
 from kschedx.replay.apiserver.objects.version import Version
-from kschedx.replay.apiserver.server import Server
-from kschedx.replay.apiserver.write import Stored, Write, schema_in
+from kschedx.replay.apiserver.write import Stored, Write
 
 
 def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequence[Write]:
@@ -52,27 +46,6 @@ def writes_of_manifests(
 ) -> Sequence[Write]:
     """Return the writes with which a tool such as kubectl or Helm would apply the manifests."""
     return list(plan_apply(change, snapshot, setup.server_release).sync.writes.values())
-
-
-def write_of_edit(old: Rollable, new: Rollable, snapshot: Snapshot, setup: Setup) -> Write:
-    """Return the write that patches the workload `old` into `new`, such as with another image."""
-    server = Server(snapshot, setup.server_release)
-    document = server.document(old)
-    patch = {"spec": as_document(new)["spec"]}
-    return server.update(old, strategically_patched(document, patch, schema_in(document)))
-
-
-def with_dry_run_result(
-    old: Rollable, new: Rollable, snapshot: Snapshot, setup: Setup
-) -> tuple[Rollable, Write]:
-    """Return the edited workload as the real API server's dry run sees it, and the edit's write.
-
-    The returned workload carries the result of the dry run for its pod, so that the simulation
-    changes or refuses new pods as the real server did. Raises RefusedWriteError if the edit is
-    refused.
-    """
-    write = Request().require_accepted(write_of_edit(old, new, snapshot, setup))
-    return with_real_pod(new, write.dry_run), write
 
 
 def writes_needing_pod_dry_run(writes: Sequence[Write]) -> Iterator[Write]:

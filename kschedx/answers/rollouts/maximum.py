@@ -14,6 +14,7 @@ from typing import Final
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.rollouts.requested_change import RequestedChange, apply_requested_change
+from kschedx.answers.rollouts.sent_change import send_change
 from kschedx.answers.rollouts.upgrade import (
     NO_NEW_PODS,
     UpgradeOptions,
@@ -31,6 +32,7 @@ from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode
 from kschedx.model.api.pod import Container
 from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
+from kschedx.model.api.validation import ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.admission.quotas import QuotaRefusal, counted_resource, quota_use
@@ -40,7 +42,7 @@ from kschedx.model.cluster.wording.round_amounts import smallest_amount
 from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.output.reports.what_if import Limit, MaximumReport
 from kschedx.replay.simulate.control_plane import ControlPlane
@@ -88,9 +90,8 @@ class RequestedMaximum(Record):
 
         Raises KschedxError if the workload is not found or cannot be simulated.
         """
-        workload = apply_requested_change(
-            find_workload(snapshot, name, namespace), self.change, snapshot
-        )
+        stored = find_workload(snapshot, name, namespace)
+        workload = apply_requested_change(stored, self.change)
         if reason := why_not_simulated(workload):
             raise KschedxError("not-simulated", f"{ObjectName.of(workload)}: {reason}")
         return MaximumQuestion(workload, self.resource, self.container, on_progress)
@@ -102,8 +103,17 @@ def find_maximum(
 ) -> MaximumReport:
     """Find the highest value that completes, and the highest that evicts nothing.
 
-    Raises KschedxError for invalid input, such as an unknown container.
+    Raises KschedxError for invalid input, such as an unknown container, and if the API server
+    refuses the other changes to the workload.
     """
+    stored = snapshot.get(type(question.item), key_of(question.item)) or question.item
+    refusal = send_change(stored, question.item, snapshot, setup.server_release).refusal
+    # The search sets the request anew, and raises its limit, so their present values may disagree.
+    sets_resources = question.resource != REPLICAS
+    if refusal and not (sets_resources and refusal.fault is ValidationFault.RESOURCES):
+        problem = f"the API server refuses {ObjectName.of(stored)}: {refusal.message}"
+        hint = refusal.remedy.action if refusal.remedy else None
+        raise KschedxError("refused-change", problem, hint=hint)
     rollout_only = replace(
         options,
         with_fixes=False,

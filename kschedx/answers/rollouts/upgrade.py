@@ -9,6 +9,7 @@ scheduler and its caches.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Self
 
 from kschedx.advice.kubectl import checks
 from kschedx.advice.searches.change_fixes import ChangeFixes
@@ -16,6 +17,7 @@ from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.any_change.change_fixes import search_change_fixes
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.answers.rollouts.sent_change import SentChange
 from kschedx.answers.rollouts.uncertain_outcome import (
     FindUncertain,
     format_as_paragraph,
@@ -50,6 +52,7 @@ from kschedx.changes.scenarios.rollout.report import (
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.model.api.meta import Object
+from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing, format_duration
@@ -85,6 +88,8 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
 
     They are applied in the order of this list. The list may include the simulated workload itself.
     """
+    refusals: Mapping[Owner, InvalidField] = field(default_factory=dict)
+    """For each workload whose new version the API server refuses, the first reason."""
     rows: tuple[Row, ...] = ()
     """The rows on side effects of the change, such as deleted objects, and on what is unknown."""
     assumptions: tuple[str, ...] = ()
@@ -112,6 +117,13 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
     on_settled: OnSettled[RolloutReport] = ignore_unfinished
     """A callback that gets the unfinished report, to show it while fixes are searched for."""
 
+    def with_sent_change(self, sent: SentChange) -> Self:
+        """Return the options with the writes of an edit, and with its refusal if it has one."""
+        refusals = dict(self.refusals)
+        if sent.refusal:
+            refusals[Owner.of(sent.item)] = sent.refusal
+        return replace(self, writes=(*self.writes, *sent.writes), refusals=refusals)
+
 
 @with_work_limit
 def simulate_upgrade(
@@ -128,6 +140,7 @@ def simulate_upgrade(
     caches. Raises KschedxError if the workload is not in the snapshot.
     """
     options = options or UpgradeOptions()
+    refusal = options.refusals.get(Owner.of(steps[0]))
 
     def assess_in(cluster: Snapshot) -> ChangeResult:
         plane = control_plane or control_plane_of(setup, cluster)
@@ -144,7 +157,10 @@ def simulate_upgrade(
             other_workloads=options.other_workloads,
             deletes_old_pods=True,
         )
-        return assess(rollout, replace(options, lists_obstacles=True))
+        result = assess(rollout, replace(options, lists_obstacles=True))
+        if refusal is None:
+            return result
+        return replace(result, rollouts=[replace(result.worst_rollout, refusal=refusal)])
 
     # `assess_with_pod_metrics` may request the pods' resource usage from the live cluster. A caller
     # that passes a control plane simulates many rollouts, which must not each send such requests.
@@ -155,7 +171,9 @@ def simulate_upgrade(
     )
     reporter = RolloutReporter(result, setup, options)
     report = reporter.report()
-    if not options.with_fixes:
+    # A fix is tested on the pods. Of all refusals, they show only that of requests and limits.
+    is_refusal_hidden = refusal is not None and refusal.fault is not ValidationFault.RESOURCES
+    if not options.with_fixes or is_refusal_hidden:
         return report
     # If the rollout may stop, the search for fixes can add rows, so only the verdict is final.
     outcome = result.worst_rollout.outcome

@@ -15,6 +15,7 @@ from kschedx.advice.remedies.corrections.refused_fields import refusals_with_fix
 from kschedx.advice.remedies.manifest_steps import step_against_replicas_reset
 from kschedx.advice.searches.refusal_message import refusal_message
 from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.answers.rollouts.sent_change import send_change
 from kschedx.answers.rollouts.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.rollouts.upgrade_list import report_not_simulated, simulate_together
 from kschedx.base.errors import KschedxError, UsageError
@@ -28,10 +29,12 @@ from kschedx.changes.deploy.target import NEW, Target
 from kschedx.changes.detection.refusals.fields import (
     apply_conflict_origin,
     invalid_fields,
+    problems_with_fault,
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
+from kschedx.model.api.validation import ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import runs_to_completion
 from kschedx.model.cluster.wording.references import ObjectName
@@ -42,6 +45,7 @@ from kschedx.output.reports.upgrade import (
     RolloutList,
     RolloutReport,
 )
+from kschedx.replay.apiserver.validation.refusals import invalid_settings
 from kschedx.rows.row import Label, Row
 
 Answer = RolloutReport | RolloutList
@@ -282,9 +286,20 @@ def _simulate_plan(
         if target.owner in applied_owners and (workload := target.rollable) is not None:
             applied[target.owner] = workload
     reported = [applied[owner] for owner in chosen]
+    # The other refusals of the manifests have ended the command, or become doubts.
+    invalid_resources = problems_with_fault(plan, ValidationFault.RESOURCES)
+    refusals = {Owner(*name.as_tuple): problem for name, problem in reversed([*invalid_resources])}
+    options = replace(options, writes=plan.writes, refusals=refusals)
     if selection.edit is not None:
-        reported = [selection.edit(reported[0])]
-        applied[chosen[0]] = reported[0]
+        edited = selection.edit(reported[0])
+        sent = send_change(reported[0], edited, cluster, setup.server_release)
+        if sent.writes and not any(invalid_settings(sent.item)):
+            # The options mend the manifest.
+            others = {owner: refusal for owner, refusal in refusals.items() if owner != chosen[0]}
+            options = replace(options, refusals=others)
+        options = options.with_sent_change(sent)
+        reported = [sent.item]
+        applied[chosen[0]] = sent.item
 
     # A dip is the lower number of replicas that an apply leaves, until an autoscaler raises it.
     dips: dict[Owner, int] = {}
@@ -296,7 +311,6 @@ def _simulate_plan(
         options,
         other_workloads=tuple(applied.values()),
         before=plan.before,
-        writes=plan.writes,
         autoscaled=[target for target in plan.targets if target.scaling],
         replicas_during_dips=dips,
         rows=(

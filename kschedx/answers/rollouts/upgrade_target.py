@@ -17,6 +17,7 @@ from kschedx.answers.rollouts.requested_change import (
     apply_edits_or_restart,
     apply_requested_change,
 )
+from kschedx.answers.rollouts.sent_change import SentChange, send_change
 from kschedx.answers.rollouts.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.rollouts.upgrade_list import report_not_simulated
 from kschedx.answers.rollouts.upgrade_manifests import SelectedWorkload, simulate_manifests
@@ -53,7 +54,8 @@ from kschedx.model.snapshot.kinds import (
 )
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.objects.version import Version
+from kschedx.replay.apiserver.write import Stored, Write
 from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, derive_operator_workloads
 
 
@@ -362,7 +364,8 @@ def _simulate_operated(
         owner_kind = OWNER_KINDS.get((operated.item.group, operated.item.resource_kind))
         if owner_kind and not owner_kind.can_scale_down and item.replicas < operated.item.replicas:
             return report_not_simulated(setup, [operated.name], NO_SCALE_DOWN)
-        item = apply_requested_change(item, replace(change, replicas=None), snapshot)
+        item = apply_requested_change(item, replace(change, replicas=None))
+    item = send_change(operated.item, item, snapshot, setup.server_release).item
     return simulate_upgrade(snapshot, [item], setup, replace(options, shown_name=operated.name))
 
 
@@ -424,17 +427,16 @@ def simulate_change(
         )
 
     assert old is not None
-    new = apply_edits_or_restart(old, change, snapshot)
-    if (
-        snapshot.dry_run_answers is not None
-    ):  # With --dry-run=server, the real API server has a say.
-        from kschedx.answers.any_change.written_objects import with_dry_run_result
-
-        new, write = with_dry_run_result(old, new, snapshot, setup)
-        options = replace(options, writes=[write])
-    changed_users = tuple(user.with_template(new.template) for user in template_users)
+    sent = _send(old, change, snapshot, setup)
+    changed_users = tuple(user.with_template(sent.item.template) for user in template_users)
     options = replace(options, other_workloads=options.other_workloads + changed_users)
-    return simulate_upgrade(snapshot, [new], setup, options)
+    return simulate_upgrade(snapshot, [sent.item], setup, options.with_sent_change(sent))
+
+
+def _send(old: Rollable, change: RequestedChange, snapshot: Snapshot, setup: Setup) -> SentChange:
+    """Send the requested edits of a workload, or its restart, to the simulated API server."""
+    new = apply_edits_or_restart(old, change, snapshot)
+    return send_change(old, new, snapshot, setup.server_release)
 
 
 def _explain_unsimulated_resource(resource: ObjectName, change: RequestedChange) -> str:
@@ -452,14 +454,15 @@ def writes_of_change(
     change: RequestedChange,
 ) -> Sequence[Write]:
     """Return the writes to the API server that the change consists of, without a simulation."""
-    from kschedx.answers.any_change.written_objects import write_of_edit, writes_of_manifests
+    from kschedx.answers.any_change.written_objects import writes_of_manifests
 
     if change.manifest_change is not None:
         return writes_of_manifests(snapshot, change.manifest_change, setup)
     name, namespace = workload
     try:
         old = find_workload(snapshot, name or "", namespace)
-        return [write_of_edit(old, apply_edits_or_restart(old, change, snapshot), snapshot, setup)]
+        # A running rollout has no write, but its new pods need their Secrets too.
+        return _send(old, change, snapshot, setup).writes or [Stored(Version(old), Version(old))]
     except KschedxError:
         # Either `simulate_change` will report this error, or the target is an operator's resource.
         return ()

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 import typer
 
-from kschedx.base.errors import UsageError
+from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.arguments.completion import complete_workload
 from kschedx.cli.arguments.kubectl_options import hidden_option
 from kschedx.cli.arguments.options import (
@@ -315,7 +315,17 @@ def simulate_upgrade(
         )
         with writer.show_progress("simulating"):
             report = simulate_change(snapshot, setup, (target, namespace), change, options)
-    return report_output.write(report, sources, writer)
+    return report_output.write(report, sources, writer, _refusal_in(report))
+
+
+def _refusal_in(report: "RolloutReport | RolloutList") -> KschedxError | None:
+    """Return the error with which the command ends if the change is refused; else None."""
+    from kschedx.changes.verdicts.risk import RiskCode
+
+    for risk in report.assessment.risks:
+        if risk.code is RiskCode.REFUSED:
+            return KschedxError("refused-change", risk.message)
+    return None
 
 
 def _read_change(

@@ -15,9 +15,10 @@ from kschedx.changes.detection.new_pods.not_created import refused_pods
 from kschedx.changes.detection.new_pods.preemption import preempting_pods
 from kschedx.changes.detection.new_pods.unknowns import doubts_about_pods
 from kschedx.changes.detection.new_pods.unplaced import unplaced_pods, unstartable_pods
+from kschedx.changes.detection.refusals.fields import problems_with_fault
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
-from kschedx.changes.scenarios.rollout.analysis import has_invalid_template
 from kschedx.changes.verdicts.risk import Issue
+from kschedx.model.api.validation import ValidationFault
 
 
 def assess_new_pods(analysis: NewPodAnalysis) -> ChangeResult:
@@ -29,11 +30,8 @@ def assess_new_pods(analysis: NewPodAnalysis) -> ChangeResult:
     )
     # With an invalid template, the API server refuses the workload itself ("Refused"). Otherwise
     # it stores the workload, and refuses only its pods ("Stuck").
-    invalid = {
-        target.shown_name
-        for target in applied.targets
-        if target.rollable and has_invalid_template(target.rollable)
-    }
+    invalid = {name for name, _ in problems_with_fault(applied.plan, ValidationFault.RESOURCES)}
+    invalid &= {target.shown_name for target in applied.targets if target.rollable}
     refused = list(refused_pods(analysis))
     refused_workloads = [(topic, origin) for topic, origin in refused if origin.object in invalid]
     refused_only_pods = [

@@ -43,15 +43,15 @@ from kschedx.changes.scenarios.summary import Summary, assumption_row
 from kschedx.changes.verdicts.risk import Doubt
 from kschedx.diagnosis.remark import ignored_fields_sentence
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.admission.pod_creation import invalid_resources
 from kschedx.model.cluster.clock import Seconds, format_rounded
 from kschedx.model.cluster.mutations.addition import describe_additions
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import Owner, is_custom_workload
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.replay.engine.scheduler import Scheduler
@@ -61,6 +61,7 @@ from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.new_pod_doubts import mark_uncertain_new_pods
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.unready_pods import Recovery
+from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
     from kschedx.diagnosis.investigation import Investigation
@@ -86,6 +87,8 @@ class RolloutAnalysis(Record, dict=True):
     """Whether applying the change lowers the replicas, until an autoscaler raises them again."""
     tests_blame: bool = False
     """Whether `run_report` blames competitors only after a test, which costs more simulations."""
+    refusal: InvalidField | None = None
+    """Why the API server refuses the new version, whose runs then never happen; else None."""
 
     @classmethod
     def of_run(cls, run: SimulatedRollout) -> Self:
@@ -195,6 +198,14 @@ class RolloutAnalysis(Record, dict=True):
     def shown_run_report(self) -> RolloutRun:
         """`run_report` as an answer reports it, which allows for what the simulation leaves out."""
         run = self.run_report
+        if self.refusal:
+            return replace(
+                run,
+                outcome=RolloutOutcome.DEADLOCK,
+                reason=self.refusal.message,
+                is_refused=True,
+                timeline=(),
+            )
         # The run proves nothing if the pods depend on scheduler plugins that kschedx lacks.
         if plugins := self.scheduler.not_modelled(self.cluster.view(self.pod)):
             return replace(
@@ -204,10 +215,6 @@ class RolloutAnalysis(Record, dict=True):
                 not_checked=(*run.not_checked, *plugins),
                 unmodelled_plugins=tuple(plugins),
             )
-        # `is_problem` means a certain or a possible deadlock. Here it comes from a refused
-        # template.
-        if run.outcome.is_problem and has_invalid_template(self.first_version):
-            return replace(run, is_refused=True, timeline=())
         return run
 
     @cached_property
@@ -226,8 +233,8 @@ class RolloutAnalysis(Record, dict=True):
 
     @property
     def is_refused(self) -> bool:
-        """Whether the API server refuses the template itself, so that nothing rolls out."""
-        return self.shown_run_report.is_refused
+        """Whether the API server refuses the change itself, so that nothing rolls out."""
+        return self.refusal is not None
 
     @property
     def differs_between_runs(self) -> bool:
@@ -235,11 +242,12 @@ class RolloutAnalysis(Record, dict=True):
         return (
             self.worst_run.succeeds != self.best_run.succeeds
             and not self.shown_run_report.unmodelled_plugins
+            and not self.is_refused
         )
 
     @property
     def outcome(self) -> RolloutOutcome:
-        """The outcome over all runs. A template that the API server refuses counts as stuck."""
+        """The outcome over all runs. A change that the API server refuses counts as stuck."""
         if self.is_refused:
             return RolloutOutcome.DEADLOCK
         if self.shown_run_report.outcome is RolloutOutcome.DEADLOCK and self.differs_between_runs:
@@ -349,8 +357,9 @@ class RolloutAnalysis(Record, dict=True):
             self.worst_run, run, self.outcome, effects, self.blocking_new_pod, self.replicas_drop
         )
         summary = summarizer.summary()
-        if run.is_refused:
-            return summary
+        if self.refusal:
+            advice = self.refusal.remedy
+            return summary.with_rows(Row(Label.NOTE, advice.action)) if advice else summary
         return summary.with_rows(*map(assumption_row, self.assumptions))
 
     @property
@@ -405,11 +414,3 @@ def _add_doubts(worst: SimulatedRollout, best: SimulatedRollout) -> None:
     if worst.succeeds == best.succeeds:
         worst.check_taint_evictions()
         worst.check_undecided_pods()
-
-
-def has_invalid_template(item: Rollable) -> bool:
-    """Return whether the API server refuses the change itself, so that nothing rolls out."""
-    # The API server validates a pod template only in a built-in kind, not in a custom resource.
-    # Only an operator's workload has `direct_pod_owners`.
-    is_built_in = not (is_custom_workload(item.kind) or item.direct_pod_owners)
-    return is_built_in and any(invalid_resources(Pod(spec=item.template.spec)))

@@ -58,8 +58,8 @@ class RolloutSummarizer(Record, dict=True):
     def summary(self) -> Summary:
         """Return the explanation of the outcome, followed by rows on harm, strategy and doubts."""
         if self.run.is_refused:
-            cause = DeadlockCause(self.rollout, self.run, blocking_new_pod=None).summary().cause
-            return Summary(cause, outlook="No pod is replaced.", symptom="its template is invalid")
+            symptom = "the API server finds it invalid"
+            return Summary(self.run.reason, outlook="No pod is replaced.", symptom=symptom)
         if self.outcome is RolloutOutcome.NOT_CHECKED:
             summary = not_checked_summary(self.rollout, self.run)
         elif self.run.is_partly_simulated:
