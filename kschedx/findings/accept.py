@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import Final, Self
 
 from kschedx.base.errors import KschedxError, UsageError
-from kschedx.base.record import Record, replace
+from kschedx.base.record import Record
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import kind_spellings
 from kschedx.changes.verdicts.assessment import Assessment
@@ -20,9 +20,9 @@ from kschedx.model.snapshot.kinds import find_kind
 _CODES: Final = (*(code for code in RiskCode if code is not RiskCode.REFUSED), *DoubtCode)
 """The codes that can be accepted."""
 _NEED_OBJECT: Final = (RiskCode.STUCK, RiskCode.DATA_LOSS, RiskCode.LOSS)
-"""The risks that cannot be accepted without an object, because they are never mild."""
+"""The risks that cannot be accepted without an object, because they can be severe."""
 _MAX_NAMED: Final = 3
-"""A hint suggests up to this many values with objects. With more, it suggests only the codes."""
+"""A hint names up to this many objects of mild issues. With more, it suggests only their codes."""
 
 
 class Acceptance(Record):
@@ -78,14 +78,7 @@ def is_accepted(issue: Issue, accepted: Sequence[Acceptance]) -> bool:
     if issue.topic is RiskTopic.NOT_RENDERED:
         return False  # input that was not rendered is an error, and cannot be accepted
     matching = [value for value in accepted if value.code == issue.code]
-    if issue.code is RiskCode.NO_ENDPOINTS:
-        # For compatibility with existing pipelines, the doubt's code `traffic` accepts this risk
-        # too, even without an object.
-        for value in accepted:
-            if value.code == DoubtCode.TRAFFIC:
-                matching += (replace(value, object=value.object or name) for name in issue.objects)
-    is_mild = isinstance(issue, Doubt) or issue.verdict is Verdict.CAUTION
-    if is_mild and any(value.object is None for value in matching):
+    if not _needs_object(issue) and any(value.object is None for value in matching):
         return True
     if not issue.objects:
         return False
@@ -101,20 +94,39 @@ def without_accepted(assessment: Assessment, accepted: Sequence[Acceptance]) -> 
 
 
 def accept_values_for(issues: Sequence[Issue]) -> list[str]:
-    """Return the values of --accept that would accept these mild risks and doubts, for a hint.
+    """Return the values of --accept that would accept these risks and doubts; none if none would.
 
-    The values name the objects if there are only a few, and otherwise only the codes.
+    The values name the objects. For mild issues with many objects, they name only the codes.
     """
-    # An issue without objects needs the bare code, which covers the code's other issues too.
-    bare_codes = {issue.code for issue in issues if not issue.objects}
-    values = []
-    for issue in issues:
-        if issue.code in bare_codes:
-            values.append(str(issue.code))
-            continue
-        for name in issue.objects:
-            values.append(f"{issue.code}={'/'.join(filter(None, name.as_tuple))}")
-    distinct_values = list(dict.fromkeys(values))
-    if len(distinct_values) <= _MAX_NAMED:
-        return distinct_values
-    return list(dict.fromkeys(str(issue.code) for issue in issues))
+    if not all(map(_can_be_accepted, issues)):
+        return []
+    mild = [issue for issue in issues if not _needs_object(issue)]
+    # An issue without objects needs the bare code, which covers the code's other mild issues too.
+    bare_codes = {issue.code for issue in mild if not issue.objects}
+    mild_values = dict.fromkeys(
+        value
+        for issue in mild
+        for value in ([str(issue.code)] if issue.code in bare_codes else _values_by_object(issue))
+    )
+    if len(mild_values) > _MAX_NAMED:
+        mild_values = dict.fromkeys(str(issue.code) for issue in mild)
+    serious = (
+        value for issue in filter(_needs_object, issues) for value in _values_by_object(issue)
+    )
+    return list(dict.fromkeys(serious) | mild_values)
+
+
+def _needs_object(issue: Issue) -> bool:
+    """Return whether only a value with an object accepts the issue."""
+    if isinstance(issue, Doubt):
+        return False
+    return issue.verdict is not Verdict.CAUTION or issue.code in _NEED_OBJECT
+
+
+def _can_be_accepted(issue: Issue) -> bool:
+    lacks_object = _needs_object(issue) and not issue.objects
+    return issue.code in _CODES and issue.topic is not RiskTopic.NOT_RENDERED and not lacks_object
+
+
+def _values_by_object(issue: Issue) -> list[str]:
+    return [f"{issue.code}={'/'.join(filter(None, name.as_tuple))}" for name in issue.objects]

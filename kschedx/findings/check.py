@@ -40,13 +40,19 @@ from kschedx.changes.verdicts.risk import (
     attribute_to_object,
     origin_of,
 )
-from kschedx.findings.broken_images import as_error_if_image_is_broken
 from kschedx.findings.fields import places_of, with_fields
-from kschedx.findings.findings import Finding, FindingSearch, worse_than
+from kschedx.findings.findings import Finding, FindingSearch, Severity, worse_than
 from kschedx.findings.finished_jobs import seconds_until_deleted
-from kschedx.findings.rules import NOT_CHECKED, finding_of, group_by_origin, is_error
+from kschedx.findings.rules import (
+    NOT_CHECKED,
+    finding_of,
+    group_by_origin,
+    is_error,
+    is_stuck_or_unsafe,
+)
 from kschedx.findings.same_error import ErrorComparison
 from kschedx.findings.unchecked_input import unchecked_input
+from kschedx.findings.unfilled_values import as_error_unless_filled_in
 from kschedx.input.files.manifests import Manifests
 from kschedx.input.files.unrendered import VARIABLE
 from kschedx.model.api.core import Service
@@ -91,6 +97,8 @@ def find(
     # Some errors may not happen in the real deployment. They are reported as not checked.
     findings = [_doubt_if_field_may_be_kept(finding, manifests) for finding in findings]
     findings = [_doubt_if_job_may_be_gone(finding, plan) for finding in findings]
+    if plan.before.invented_node_count:
+        findings = list(map(_warn_if_stuck_by_chance, findings))
     findings = _with_variables_doubted(findings, manifests, _depends_on_field_value)
     findings = _with_variables_doubted(findings, plan.base, _is_refused_change)
     if manifests.gitops_objects:
@@ -200,6 +208,13 @@ def _doubt_if_job_may_be_gone(finding: Finding, plan: ApplyPlan) -> Finding:
     return _as_possible_refusal(finding, unsure)
 
 
+def _warn_if_stuck_by_chance(finding: Finding) -> Finding:
+    """Lower a rollout that only may get stuck to a warning, as assumed nodes do not decide it."""
+    if finding.topic is not RiskTopic.MAY_STOP:
+        return finding
+    return replace(finding, lowered_severity=Severity.WARNING)
+
+
 def _as_possible_refusal(finding: Finding, unsure: str) -> Finding:
     """Turn a refusal into a doubt. `unsure` is a clause on what is not known."""
     row = Row(Label.UNSURE, unsure)
@@ -277,7 +292,7 @@ def merge_removal_cases(
     for finding in removing:
         if finding.key in keys_if_kept or is_error(finding):
             continue
-        if finding.assessment.verdict is Verdict.UNSAFE:
+        if any(map(is_stuck_or_unsafe, finding.assessment.risks)):
             headline = f"{if_removed}, {finding.headline}"
             origin = RiskOrigin(finding.object, headline, finding.label, tuple(removals.rows))
             doubt = Doubt.of(replace(origin, about="unsafe removals"), is_about_outcome=False)
@@ -423,8 +438,9 @@ def _hiding_findings(
 
     A known finding hides the same finding in the new manifests. Three kinds of findings are left
     out. The first recur with every change: errors of hooks and of workloads that overwrite another
-    field manager's fields, and replicas that an apply resets. The second are doubts about an object
-    whose manifest has changed. The third are the workloads that are already failing.
+    field manager's fields, and replicas that an apply resets. The second are doubts and unsafe
+    findings about an object whose manifest has changed. The third are the workloads that are
+    already failing.
     """
     recurring_objects = {ObjectName.of(hook.item) for hook in manifests.hooks}
     recurring_objects |= {target.shown_name for target in base.targets if target.overwritten_fields}
@@ -440,7 +456,8 @@ def _hiding_findings(
             continue
         if finding.object in recurring_objects and is_error(finding):
             continue
-        if finding.object in changed_objects and finding.assessment.doubts:
+        is_unsafe = finding.assessment.verdict is Verdict.UNSAFE
+        if finding.object in changed_objects and (is_unsafe or finding.assessment.doubts):
             continue
         hiding.append(finding)
     return hiding
@@ -524,7 +541,7 @@ def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
             issues.append(attribute_to_object(risk, name, HarmByApply(applied, [risk], owners)))
     if fallback:
         issues += (attribute_to_object(doubt, fallback) for doubt in without_origin.doubts)
-    issues = [as_error_if_image_is_broken(issue, applied.plan) for issue in issues]
+    issues = [as_error_unless_filled_in(issue, applied.plan) for issue in issues]
     return [_in_terms_of_manifest(issue, applied) for issue in issues]
 
 

@@ -1,22 +1,22 @@
 """Decides the exit code of a check or a simulation, from the options --fail-on and --accept.
 
-By default, only an error gives exit code 1, such as a rollout that gets stuck. A pipeline can ask
-for more: `--fail-on unsafe`, for example, also fails a change that completes but causes an outage.
+By default, a change fails if it gets stuck, or loses data or service. A pipeline can ask for more:
+`--fail-on risk`, for example, also fails a change that restarts the only replica of a workload.
 An `Assessment` holds a change's risks, which are harms that it would do, and its doubts, which are
 things that could not be checked.
 """
 
 import shlex
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from typing import Final, Protocol, Self
 
 from kschedx.advice.fix import Fix
 from kschedx.base.errors import EXIT_FINDING, EXIT_INPUT_UNUSABLE
 from kschedx.base.record import Record, replace
-from kschedx.base.words import join_all, printable
+from kschedx.base.words import format_count, join_all, printable
 from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode, RiskTopic, Verdict
+from kschedx.changes.verdicts.risk import ChangeOutcome, Issue, Verdict
 from kschedx.findings.accept import Acceptance, accept_values_for, is_accepted, without_accepted
 
 
@@ -35,6 +35,8 @@ UNSAFE: Final = "unsafe"
 FAIL_ON_VALUES: Final = (*FailOn, HARM, UNSAFE, RISK)
 """All values of --fail-on."""
 _STRICTEST_FIRST: Final = (FailOn.NOT_CHECKED, FailOn.WARNING)
+_MAX_VALUES_IN_HINT: Final = 20
+"""A hint prints up to this many values of --accept. Nobody would paste more."""
 
 
 class FinishedChange(Protocol):
@@ -57,10 +59,15 @@ class Strictness(Record):
     """Whether the verdicts Refused, Stuck and Unsafe fail the command."""
     accepted: tuple[Acceptance, ...] = ()
     """The values of --accept."""
+    is_explicit: bool = False
+    """Whether the command line of a simulation has --fail-on, which then holds with --fix too."""
 
     @classmethod
     def of(cls, values: Iterable[str]) -> Self:
-        """Combine the values of --fail-on. They add up, but `never` cancels those before it."""
+        """Combine the values of --fail-on. They add up, but `never` cancels those before it.
+
+        Without values, only errors fail. In `check`, these include the unsafe findings.
+        """
         given: set[str] = set()
         for value in values:
             given = {value} if value == FailOn.NEVER else given | {value}
@@ -68,6 +75,11 @@ class Strictness(Record):
             return cls(FailOn.NEVER)
         level = next((level for level in _STRICTEST_FIRST if level in given), FailOn.ERROR)
         return cls(level, HARM in given, RISK in given, UNSAFE in given)
+
+    @classmethod
+    def of_simulated_change(cls, values: Sequence[str]) -> Self:
+        """Add the values of --fail-on to the default `unsafe`, unless they are milder."""
+        return cls.of(values if FailOn.ERROR in values else (UNSAFE, *values))
 
     def with_accepted(self, more: Iterable[Acceptance]) -> Self:
         """Return a copy with further values of --accept."""
@@ -88,14 +100,11 @@ class Strictness(Record):
         is_worst_accepted = unaccepted.issues[:1] != assessment.issues[:1]
         if is_worst_accepted and not is_unsafe:
             is_error = is_warning = harms = False
-        # Existing pipelines rely on `--fail-on not-checked` to catch a Service without endpoints.
-        loses_endpoints = any(risk.code is RiskCode.NO_ENDPOINTS for risk in unaccepted.risks)
-        has_doubt = bool(unaccepted.doubts) or loses_endpoints
         fails_at_level = {
             FailOn.NEVER: False,
             FailOn.ERROR: is_error,
             FailOn.WARNING: is_error or is_warning,
-            FailOn.NOT_CHECKED: is_error or is_warning or has_doubt,
+            FailOn.NOT_CHECKED: is_error or is_warning or bool(unaccepted.doubts),
         }
         fails_by_verdict = (self.unsafe and is_unsafe) or (self.risk and bool(unaccepted.issues))
         return fails_at_level[self.level] or (self.harm and harms) or fails_by_verdict
@@ -106,8 +115,8 @@ class Strictness(Record):
         """Yield lines on what --accept has accepted, and on the values that would let it pass.
 
         `assessment` has all issues, and `failing` those that fail the command; None if it passes.
-        `first_fixes` are the best fixes. If one of them corrects a mistake, such as a typo, the
-        problem cannot be intended, and no value of --accept is suggested.
+        `first_fixes` are the best fixes. A loss can be intended, and so can a mild issue, unless
+        one of these fixes corrects a mistake such as a typo. Nobody intends to get stuck.
         """
         accepted_issues = (
             issue for issue in assessment.issues if is_accepted(issue, self.accepted)
@@ -116,19 +125,27 @@ class Strictness(Record):
             yield f"note: accepted by --accept: {join_all(list(codes))}"
 
         unaccepted = without_accepted(failing or Assessment(), self.accepted)
-        is_mild = unaccepted.verdict in (Verdict.CAUTION, Verdict.NOT_CHECKED)
-        # Input that was not rendered cannot be accepted.
-        is_unrendered = any(doubt.topic is RiskTopic.NOT_RENDERED for doubt in unaccepted.doubts)
         is_mistake = any(edit.corrects_misspelling for fix in first_fixes for edit in fix.edits)
-        if not is_mild or is_unrendered or is_mistake:
+        is_mild = unaccepted.verdict in (Verdict.CAUTION, Verdict.NOT_CHECKED)
+        if unaccepted.verdict is not Verdict.UNSAFE and (is_mistake or not is_mild):
             return
-        if self.level is FailOn.NOT_CHECKED and not self.risk and unaccepted.doubts:
-            # The command fails for the doubts, and not for mild risks.
-            values = accept_values_for(unaccepted.doubts)
-        else:
-            values = accept_values_for(unaccepted.issues)
-        options = shlex.join(word for value in values for word in ("--accept", value))
-        yield printable(f"hint: if that is intended, add {options}")
+        values = accept_values_for(self._issues_to_accept(unaccepted))
+        options = shlex.join(
+            word for value in values[:_MAX_VALUES_IN_HINT] for word in ("--accept", value)
+        )
+        if more := len(values[_MAX_VALUES_IN_HINT:]):
+            options += f", and likewise for {format_count(more, 'more object')} that -o json lists"
+        if values:
+            yield printable(f"hint: if that is intended, add {options}")
+
+    def _issues_to_accept(self, failing: Assessment) -> Sequence[Issue]:
+        """Return the issues that make the command fail, out of an assessment that does so."""
+        if self.risk or self.level is FailOn.WARNING:
+            return failing.issues
+        issues: list[Issue] = [risk for risk in failing.risks if risk.verdict is Verdict.UNSAFE]
+        if self.level is FailOn.NOT_CHECKED:
+            issues += failing.doubts
+        return issues or failing.issues
 
     def exit_code(self, outcome: FinishedChange, assessment: Assessment, *, harms: bool) -> int:
         """Return the exit code of a simulation. A refused command counts as unusable input."""

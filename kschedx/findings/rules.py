@@ -12,10 +12,16 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, Issue, RiskTopic, origin_of
+from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskTopic, Verdict, origin_of
 from kschedx.findings.findings import CheckOutcome, Finding, Severity
 
 NOT_CHECKED: Final = "not-checked"
+_TOPICS_THAT_LET_DEPLOY: Final = (
+    RiskTopic.UNFILLED_VALUE,
+    RiskTopic.NO_ENDPOINTS,
+    RiskTopic.DELETED_CLAIM,
+)
+"""The topics whose rule is an error, although the deploy may well complete."""
 
 
 class CheckRule(Record):
@@ -26,7 +32,7 @@ class CheckRule(Record):
     topic: RiskTopic | None
     """The problem that the rule reports; None for "not-checked", the rule for doubts."""
     severity: Severity
-    """The severity of the rule's findings, unless the settings give another one."""
+    """The usual severity of the rule's findings. `default_severity` has the exceptions."""
     summary: str
     """A short title, for SARIF."""
     description: str
@@ -60,9 +66,8 @@ RULES: Final = (
         Severity.ERROR,
         "A container that cannot start",
         "a pod that [a kubelet refuses](reference/verdicts.md#pods-that-cannot-start), such as one "
-        "with the memory limit `512m`, or a broken provisioner or network plugin. A missing "
-        "ConfigMap, Secret or key is a warning, and so is an invalid image name that a pipeline "
-        "may still fill in",
+        "with the memory limit `512m` or a missing Secret, or a broken provisioner or network "
+        "plugin. A placeholder that a pipeline may still fill in is a warning",
         plural_predicate="would have containers that cannot start",
     ),
     CheckRule(
@@ -147,8 +152,8 @@ RULES: Final = (
         RiskTopic.MAY_STOP,
         Severity.WARNING,
         "A change that stops in some order of events",
-        "a rollout that gets stuck in some orders of events, or a next one that has no room at "
-        "the moment or whose pods would be refused",
+        "a next rollout that has no room at the moment or whose pods would be refused. It is an "
+        "error if this rollout gets stuck in some orders of events in a real cluster",
     ),
     CheckRule(
         "already-failing",
@@ -164,12 +169,13 @@ RULES: Final = (
         RiskTopic.PREEMPTS,
         Severity.WARNING,
         "Pods that would evict others",
-        "pods that would evict others, and the disruption budgets that this would violate",
+        "pods that would evict others. It is an error if a victim stays short of pods, goes down "
+        "or falls below its budget",
     ),
     CheckRule(
         "no-endpoints",
         RiskTopic.NO_ENDPOINTS,
-        Severity.WARNING,
+        Severity.ERROR,
         "A Service that loses its endpoints",
         "a Service whose selector or named `targetPort` no longer matches its pods, or leads to "
         "another container",
@@ -207,10 +213,9 @@ RULES: Final = (
     CheckRule(
         "claim-deleted",
         RiskTopic.DELETED_CLAIM,
-        Severity.NOTE,
+        Severity.ERROR,
         "A change that deletes a volume claim",
-        "a volume claim that is pruned, or that goes with its StatefulSet or replica. To fail on "
-        "it, use `--severity claim-deleted=error`",
+        "a volume claim that is pruned, or that goes with its StatefulSet or replica",
     ),
     CheckRule(
         "replicas-reset",
@@ -235,8 +240,8 @@ RULES: Final = (
         RiskTopic.OTHER,
         Severity.NOTE,
         "A change that completes, but is not safe",
-        "any other [risk](reference/verdicts.md), such as an outage, a deleted workload, or a pod "
-        "that could not restart",
+        "any other [risk](reference/verdicts.md), such as a deleted workload, or a pod that could "
+        "not restart. It is an error if it is Unsafe, such as the outage of several replicas",
     ),
     CheckRule(
         NOT_CHECKED,
@@ -281,10 +286,10 @@ def finding_of(issue: Issue, *others: Issue) -> Finding:
     rule = RULE_BY_CODE[NOT_CHECKED] if is_plain_doubt else RULE_OF_TOPIC[topic]
 
     at_most = None  # a severity that replaces the rule's default; None keeps the default
-    if origin.is_minor:  # a mild case, such as a preemption whose victims all come back
-        at_most = Severity.NOTE
-    elif topic is RiskTopic.UNFILLED_VALUE:
+    if topic is RiskTopic.UNFILLED_VALUE:
         at_most = Severity.WARNING  # a pipeline may still fill in the value
+    elif origin.is_minor and not any(map(is_stuck_or_unsafe, (issue, *others))):
+        at_most = Severity.NOTE  # a mild case, such as a preemption whose victims all come back
 
     # An origin's `facts` can hold whole simulations, which a report must not keep in memory.
     issues = [
@@ -301,10 +306,39 @@ def finding_of(issue: Issue, *others: Issue) -> Finding:
     )
 
 
+def is_stuck_or_unsafe(issue: Issue) -> bool:
+    """Return whether the issue is a risk for which a check fails, whatever its rule."""
+    return isinstance(issue, Risk) and issue.verdict in (Verdict.STUCK, Verdict.UNSAFE)
+
+
+def default_severity(finding: Finding) -> Severity:
+    """Return the severity that the finding has unless the settings give another one."""
+    if finding.lowered_severity:
+        return finding.lowered_severity
+    if any(map(is_stuck_or_unsafe, finding.assessment.risks)):
+        return Severity.ERROR
+    return RULE_BY_CODE[finding.rule].severity
+
+
+def with_verdict_of_warning(finding: Finding) -> Finding:
+    """Return the finding with the verdict Caution, if kschedx has lowered it to a warning.
+
+    Such a finding rests on a guess, such as the number of nodes, or is not this change's fault. It
+    lets the check pass, so the verdict must not say Stuck or Unsafe.
+    """
+    if finding.lowered_severity is not Severity.WARNING or finding.severity is Severity.ERROR:
+        return finding
+    risks = (
+        replace(risk, is_mild=True) if is_stuck_or_unsafe(risk) else risk
+        for risk in finding.assessment.risks
+    )
+    return replace(finding, assessment=replace(finding.assessment, risks=tuple(risks)))
+
+
 def is_error(finding: Finding) -> bool:
-    """Return whether the finding is an error by its rule, whatever the user's settings say."""
-    is_filled_in_later = finding.topic is RiskTopic.UNFILLED_VALUE
-    return RULE_BY_CODE[finding.rule].severity is Severity.ERROR and not is_filled_in_later
+    """Return whether the deploy fails by the finding's rule, whatever the user's settings say."""
+    is_error_by_rule = RULE_BY_CODE[finding.rule].severity is Severity.ERROR
+    return is_error_by_rule and finding.topic not in _TOPICS_THAT_LET_DEPLOY
 
 
 def outcome_of(finding: Finding) -> CheckOutcome:

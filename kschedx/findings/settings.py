@@ -14,7 +14,7 @@ from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.findings.accept import Acceptance
 from kschedx.findings.fail_on import FAIL_ON_VALUES, Strictness
 from kschedx.findings.findings import Finding, Severity
-from kschedx.findings.rules import RULE_BY_CODE
+from kschedx.findings.rules import RULE_BY_CODE, default_severity
 from kschedx.input.files.exclusions import Exclusions
 
 FILE: Final = ".kschedx.yaml"
@@ -65,10 +65,7 @@ class CheckSettings(Record):
         for finding in findings:
             if finding.rule in self.disabled_rules:
                 continue
-            # `lowered_severity` is the lower severity of a mild case. The user's setting wins over
-            # it.
-            default_severity = finding.lowered_severity or RULE_BY_CODE[finding.rule].severity
-            severity = self.severities.get(finding.rule, default_severity)
+            severity = self.severities.get(finding.rule, default_severity(finding))
             enabled.append(replace(finding, severity=severity))
         return enabled
 

@@ -126,7 +126,7 @@ def ask(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> Any:
 def test_drain_that_does_not_empty_the_node_exits_with_1(
     ask: Any, example: str, arguments: list[str], status: int, outcome: str
 ) -> None:
-    got, out, _ = ask(example, *arguments, "--no-fixes", "-o", "json")
+    got, out, _ = ask(example, *arguments, "--no-fixes", "--fail-on=error", "-o", "json")
 
     assert (got, json.loads(out)["outcome"]) == (status, outcome)
 
@@ -189,7 +189,7 @@ def test_details_name_the_pods_and_the_numbers_of_the_budget(ask: Any) -> None:
 def test_a_drain_that_leaves_a_pod_pending_gets_a_fix(ask: Any) -> None:
     status, out, _ = ask("full", "simulate-drain", "n2")
 
-    assert status == 0
+    assert status == 1
     screen = Screen.of(out)
     assert re.match("Unsafe: Deployment default/api .*no Ready pod", screen.verdict)
     assert screen.fixes[0].action.startswith("Add a node like n2")

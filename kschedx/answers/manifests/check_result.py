@@ -15,6 +15,7 @@ from kschedx.base.work import SearchKind
 from kschedx.changes.detection.new_pods.additions import AssumedAddition, notes_on_additions
 from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.findings.findings import Checked, CheckOutcome, Finding
+from kschedx.findings.rules import with_verdict_of_warning
 from kschedx.findings.settings import CheckSettings
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.check import CheckReport, Coverage
@@ -124,7 +125,7 @@ def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
         node_count=apply.node_count,
         cluster_assumed=apply.cluster_assumed,
         checked=apply.checked,
-        findings=result.findings,
+        findings=tuple(map(with_verdict_of_warning, result.findings)),
         outcome=apply.outcome,
         strictness=settings.fail_on,
         assumptions=apply.assumptions,

@@ -66,7 +66,7 @@ class RiskCode(StrEnum):
     EMPTY_CLAIM = "empty-claim"
     """A workload leaves the claim with its data, and starts on a new one."""
     REMOVED = "removed"
-    """The change deletes a workload or most of its pods, or takes a DaemonSet off a node."""
+    """A namespace, a workload or most of its pods are removed, or a DaemonSet leaves a node."""
     NO_MAJORITY = "no-majority"
     """For a time or for good, a StatefulSet of three or more pods has at most half of them."""
     NO_RESTART = "no-restart"
@@ -249,8 +249,11 @@ class Risk(Record):
     """False if it happens only in some orders of events, or under a condition."""
     obstacles: tuple[PodObstacle, ...] = ()
     """What keeps the workload's new pods from running, in order; empty for other kinds of risk."""
-    is_unavoidable: Hidden[bool] = False
-    """Whether the change always has this risk, as a restart of a single replica has an outage."""
+    is_mild: Hidden[bool] = False
+    """Whether the risk only calls for caution, whatever its code.
+
+    An example is the outage of a single replica, which no restart can avoid.
+    """
     outcome_override: Hidden[ChangeOutcome | None] = None
     """The outcome that the risk gives the change; None for the usual one of its `code`."""
     effect: Hidden[Effect | None] = None
@@ -340,7 +343,7 @@ class Risk(Record):
     @published
     def verdict(self) -> Verdict:
         """The verdict that this risk alone gives."""
-        if self.is_unavoidable:
+        if self.is_mild:
             return Verdict.CAUTION
         return _VERDICT_BY_CODE.get(self.code, Verdict.CAUTION)
 

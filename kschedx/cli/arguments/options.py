@@ -86,14 +86,15 @@ FailOnOutcome = Annotated[
     output_option(
         "--fail-on",
         metavar=f"<{'|'.join(SimulationFailsOn)}>",
-        help="Choose what gives exit code 1. error: the change gets stuck. risk: any verdict but "
-        "OK. unsafe: also the verdict Unsafe. harm: also if another workload loses Ready pods for "
-        "good. not-checked: also a doubt. never: nothing. Repeatable. Default: error.",
+        help="Choose what gives exit code 1. unsafe: the verdicts Stuck and Unsafe. risk: any "
+        "verdict but OK. harm: also if another workload loses Ready pods for good. not-checked: "
+        "also a doubt. error: only if the change gets stuck. never: nothing. Repeatable. Default: "
+        "unsafe, or error for simulate-failure.",
         show_default=False,
     ),
 ]
 ACCEPT_HELP = (
-    "Let --fail-on pass a doubt or a Caution with this code, such as outage. With "
+    "Let a doubt or a Caution with this code pass, such as outage. With "
     "CODE=KIND/NAMESPACE/NAME, a risk of any level for that object. Repeatable."
 )
 Accept = Annotated[

@@ -99,7 +99,7 @@ def simulate_failure(
     simulates_each = each is not None or (not nodes and selector is None)
     require_node_selection(nodes, selector, "simulate-failure", each=simulates_each, fix=fix)
     report_output = SimulationOutput(
-        output, details, fix, parse_strictness(fail_on, accept), display
+        output, details, fix, parse_strictness(fail_on, accept, is_failure=True), display
     )
     report_output.validate(no_fixes=no_fixes)
     timing = parse_timing(stop_seconds, start_seconds)

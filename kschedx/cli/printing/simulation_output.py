@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 import typer
 
 from kschedx.base.errors import EXIT_FINDING, KschedxError, UsageError
+from kschedx.base.record import replace
 from kschedx.cli.arguments.options import Display, PageFormat, Sources
 from kschedx.cli.printing.answer_writer import AnswerWriter
 from kschedx.cli.printing.writing import write_fix
@@ -59,13 +60,21 @@ def parse_timing(stop_seconds: float | None, start_seconds: float) -> "Timing":
     return Timing(stop_seconds=stop, start_seconds=start)
 
 
-def parse_strictness(fail_on: Sequence[str] | None, accept: Sequence[str] | None) -> "Strictness":
-    """Parse --fail-on and --accept, which decide what gives exit code 1. Raises UsageError."""
+def parse_strictness(
+    fail_on: Sequence[str] | None, accept: Sequence[str] | None, *, is_failure: bool = False
+) -> "Strictness":
+    """Parse --fail-on and --accept, which decide what gives exit code 1. Raises UsageError.
+
+    `is_failure` is for a loss of nodes. That is no change that anybody could stop, and workloads
+    that recover from it often have an outage first, so the verdict Unsafe passes by default.
+    """
     from kschedx.findings.accept import Acceptance
     from kschedx.findings.fail_on import Strictness
 
     accepted = (Acceptance.parse(value, "--accept") for value in accept or ())
-    return Strictness.of(fail_on or ()).with_accepted(accepted)
+    values = fail_on or ()
+    strictness = Strictness.of(values) if is_failure else Strictness.of_simulated_change(values)
+    return replace(strictness, is_explicit=bool(fail_on)).with_accepted(accepted)
 
 
 def write_exit_code_remarks(lines: Iterable[str]) -> None:
@@ -128,17 +137,18 @@ class SimulationOutput(NamedTuple):
                     hint="name it: kschedx simulate-upgrade KIND/NAME",
                 )
             write_fix(report, self.fix, self.format)
-            if error is not None:
-                raise error
-            return 0
-
-        writer.write(report, _text_renderer(report))
+        else:
+            writer.write(report, _text_renderer(report))
         if error is not None:
             sys.stdout.flush()  # so that the error follows the report in a shared log
             raise error
+        if self.fix is not None and not self.strictness.is_explicit:
+            return 0  # the user has asked for a fix, and not for a verdict
         assessment = report.assessment  # the risks and doubts that the simulation has found
         code = self.strictness.exit_code(report.outcome, assessment, harms=bool(report.harmed))
-        failing = assessment if code == EXIT_FINDING else None
+        # Nobody intends a loss of nodes, so it gets no hint unless the user has set up a gate.
+        is_gate = self.strictness.unsafe or self.strictness.is_explicit
+        failing = assessment if code == EXIT_FINDING and is_gate else None
         first_fixes = () if isinstance(report, RolloutList) else report.fixes[:1]
         write_exit_code_remarks(self.strictness.remarks(assessment, failing, first_fixes))
         return code

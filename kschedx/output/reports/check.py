@@ -359,11 +359,14 @@ class CheckReport(Report, kw_only=True):
     def accept_remarks(self) -> Iterator[str]:
         """Lines on what --accept has let pass, and on the --accept that would pass the check.
 
-        --accept is not suggested if an error fails the check, because an error should be corrected.
+        Of the errors, only an unsafe change can be intended. Any other one should be corrected.
         """
         assessments = [finding.assessment for finding in self.failing_findings]
         failing = Assessment.combine([*assessments, self._failing_doubts])
-        has_error = any(finding.severity is Severity.ERROR for finding in self.failing_findings)
+        has_error = any(
+            finding.severity is Severity.ERROR and finding.assessment.verdict is not Verdict.UNSAFE
+            for finding in self.failing_findings
+        )
         first_fixes = (finding.fixes[0] for finding in self.failing_findings if finding.fixes)
         return self.strictness.remarks(self.assessment, None if has_error else failing, first_fixes)
 

@@ -58,8 +58,8 @@ class WebhookEndpoints:
 
         In a real cluster the webhook may refuse such a pod, and then it never comes back.
         """
-        self.interrupted: dict[str, None] = {}
-        """The names of the webhooks that had no endpoint when a pod was created."""
+        self.interrupted: dict[str, ServedWebhook] = {}
+        """The webhooks that had no endpoint when a pod was created, by their names."""
 
     def refusal(self, new: LivePod, snapshot: Snapshot) -> EndpointRefusal | None:
         """Return the refusal of a new pod by a webhook whose pods have all stopped; else None.
@@ -71,7 +71,7 @@ class WebhookEndpoints:
         """
         for served in self.without_endpoint():
             name = served.webhook.name
-            self.interrupted[name] = None
+            self.interrupted[name] = served
             is_called = is_called_for(
                 served.webhook, new.pod, snapshot
             )  # None if that is not known

@@ -53,7 +53,8 @@ class ClusterFile:
     def screen(self, command):
         """Return the exit code, and the screen on one line."""
         code, out, err = ask(*self.arguments(command))
-        assert (form_faults(out), err) == ([], ""), (form_faults(out), err)
+        assert form_faults(out) == []
+        assert not err or err.startswith("hint: if that is intended, add --accept "), err
         return code, flat(out)
 
     def report(self, command):

@@ -305,7 +305,7 @@ def test_a_restart_that_reloader_may_start_may_deadlock(tmp_path):
 
     report = tried(cluster, f"kubectl apply -f {file}")
 
-    assert "if the data of ConfigMap prod/conf changes" in messages(report, "stuck")
+    assert "if the data of ConfigMap prod/conf changes" in messages(report, "not-read")
 
 
 def test_a_new_strategy_alone_can_block_the_next_rollout(tmp_path):

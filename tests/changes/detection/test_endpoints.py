@@ -54,7 +54,7 @@ def test_it_is_unsafe_and_fix_1_makes_both_sides_agree(case, cluster, tmp_path):
     script = tried(cluster, f"kubectl apply -f {saved(tmp_path, *items)}")
 
     (finding,) = checked["findings"]
-    assert (finding["rule"], finding["severity"]) == ("no-endpoints", "warning")
+    assert (finding["rule"], finding["severity"]) == ("no-endpoints", "error")
     assert [row["label"] for row in finding["rows"]] == ["Needs", "Found"]
     for report, fixes in ((checked, finding["fixes"]), (script, script["fixes"])):
         (risk,) = report["assessment"]["risks"]
@@ -98,11 +98,10 @@ def test_it_counts_beside_a_refused_workload(cluster, tmp_path):
 @pytest.mark.parametrize(
     ("options", "code"),
     [
-        ("", 0),
+        ("", 1),
         ("--fail-on not-checked", 1),
         ("--fail-on unsafe", 1),
-        ("--fail-on not-checked --accept traffic", 0),
-        ("--fail-on risk --accept traffic=service/prod/new", 0),
+        ("--accept traffic", 1),
         ("--fail-on risk --accept no-endpoints=service/prod/new", 0),
         ("--fail-on risk --accept no-endpoints", 1),
     ],
@@ -126,7 +125,7 @@ def test_a_baseline_that_accepts_the_doubt_accepts_the_risk(cluster, tmp_path):
 
 
 @pytest.mark.parametrize("broken", [service(tier="back"), service("https")])
-def test_without_a_cluster_only_a_base_makes_it_a_warning(broken, tmp_path):
+def test_without_a_cluster_only_a_base_makes_it_an_error(broken, tmp_path):
     command = "check", saved(tmp_path, app(), broken), "--no-config", "--no-cluster"
     base = saved(tmp_path, app(), service(), name="base.json")
 
@@ -134,7 +133,7 @@ def test_without_a_cluster_only_a_base_makes_it_a_warning(broken, tmp_path):
 
     assert [[f["severity"] for f in each["findings"]] for each in reports] == [
         ["note"],
-        ["warning"],
+        ["error"],
     ]
 
 
@@ -318,7 +317,7 @@ def test_container_that_takes_the_name_of_a_target_port_is_unsafe(cluster, tmp_p
     script = tried(cluster, f"kubectl apply -f {saved(tmp_path, item)}")
 
     (finding,) = checked["findings"]
-    assert (finding["rule"], finding["severity"]) == ("no-endpoints", "warning")
+    assert (finding["rule"], finding["severity"]) == ("no-endpoints", "error")
     assert "port 9100 of container stats, and no longer port 8080" in finding["message"]
     assert [risk["code"] for risk in script["assessment"]["risks"]] == ["no-endpoints"]
 

@@ -147,7 +147,7 @@ def test_nothing_is_replaced_without_a_majority_of_etcd(tmp_path, command, zones
 
     code, screen = ClusterFile(tmp_path, *nodes, *deployment("web", "1", "a0")).screen(command)
 
-    assert code == (command == LOSE_ZONE)
+    assert code == 1
     assert screen.startswith(f"Unsafe: the control plane would stop, and replace no pod. {cause}")
     assert "default/web 1 0 0 stays down" in screen
 

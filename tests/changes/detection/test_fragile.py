@@ -116,7 +116,7 @@ def test_missing_flag_is_named_once_and_hides_nothing(tmp_path, blockers):
     code, screen = made.screen(bare)
     report = made.report(bare)
 
-    assert (code, made.screen(whole)[0]) == (1, bool(blockers))
+    assert (code, made.screen(f"{whole} --fail-on error")[0]) == (1, bool(blockers))
     assert screen.count("--ignore-daemonsets") == 1
     assert report["missingFlags"] == ["--ignore-daemonsets"]
     assert report["workloads"] == made.report(whole)["workloads"]

@@ -45,6 +45,12 @@ CHECK = Change(command="check --no-config", input=SCALED_DOWN)
         (RESTART, "--fail-on risk --accept removed", 1),
         (RESTART, "--fail-on risk --accept outage=sts/app/db", 0),
         (RESTART, "--fail-on risk --accept outage=Deployment/app/db", 1),
+        (RESTART, "", 0),
+        (ALL_AT_ONCE, "", 1),
+        (ALL_AT_ONCE, "--fail-on harm", 1),
+        (ALL_AT_ONCE, "--fail-on not-checked", 1),
+        (ALL_AT_ONCE, "--fail-on error", 0),
+        (ALL_AT_ONCE, "--fail-on never", 0),
         (ALL_AT_ONCE, "--fail-on unsafe", 1),
         (ALL_AT_ONCE, "--fail-on unsafe --accept outage", 1),
         (ALL_AT_ONCE, "--fail-on unsafe --accept outage=Deployment/app/web", 0),
@@ -59,6 +65,9 @@ CHECK = Change(command="check --no-config", input=SCALED_DOWN)
         (CHECK, "--fail-on risk", 1),
         (CHECK, "--fail-on risk --accept removed", 0),
         (Change(command="simulate-drain n2 --ignore-daemonsets"), "--fail-on unsafe", 1),
+        (Change(command="simulate-drain n2 --ignore-daemonsets"), "", 1),
+        (Change(command="simulate-failure n2"), "", 0),
+        (Change(command="simulate-failure n2"), "--fail-on unsafe", 1),
         (UPGRADE, "--fail-on risk --accept outage --accept held", 0),
     ],
 )
@@ -79,8 +88,35 @@ def test_a_gate_that_fails_for_something_mild_prints_the_options_that_pass(chang
     assert again.err.startswith("note: accepted by --accept: ")
 
 
-def test_no_option_is_printed_for_an_unsafe_change():
-    assert ALL_AT_ONCE.answer("--fail-on", "risk").err == ""
+@pytest.mark.parametrize(
+    "name",
+    [
+        name
+        for name, change in CHANGES.items()
+        if change.verdict == "unsafe" and "simulate-failure" not in change.command
+    ],
+)
+def test_an_unsafe_change_fails_and_prints_the_options_that_pass(name):
+    first = CHANGES[name].answer()
+
+    again = CHANGES[name].answer(*shlex.split(first.err.partition(", add ")[2]))
+
+    assert (first.code, again.code) == (1, 0)
+
+
+def test_no_option_is_printed_for_a_stuck_change():
+    assert STUCK.answer("--fail-on", "risk").err == ""
+
+
+@pytest.mark.parametrize(
+    ("options", "code"), [("", 0), ("--fail-on error", 1), ("--fail-on never", 0)]
+)
+def test_only_an_explicit_fail_on_decides_the_exit_code_of_a_printed_fix(options, code):
+    words = "try", "-f", "example:upgrade", "--fix", "1", *options.split()
+
+    said = ask(*words, "kubectl rollout restart sts/db -n prod")
+
+    assert (said.code, "kubectl " in said.out) == (code, True)
 
 
 @pytest.mark.parametrize(

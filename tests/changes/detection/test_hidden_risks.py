@@ -146,7 +146,7 @@ def test_a_possible_restart_after_a_workload_that_rolls_out_anyway(tmp_path):
 
     report = tried(running(tmp_path, reloader, *apps), script, "--no-fixes")
 
-    assert "if the data of ConfigMap prod/conf changes" in messages(report, "stuck")
+    assert "if the data of ConfigMap prod/conf changes" in messages(report, "not-read")
 
 
 def test_a_caution_hides_no_possible_restart(tmp_path):
@@ -163,7 +163,8 @@ def test_a_caution_hides_no_possible_restart(tmp_path):
         cluster, f"kubectl patch deploy/new -n prod -p '{patch}'\nkubectl apply -f {file}"
     )
 
-    assert {"undone prod/new", "stuck prod/new"} <= risks_of(report)
+    assert "undone prod/new" in risks_of(report)
+    assert "a restart of Deployment prod/new would deadlock" in messages(report, "not-read")
 
 
 def test_a_selector_that_is_wrong_only_for_a_time(tmp_path):

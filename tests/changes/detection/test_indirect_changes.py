@@ -42,7 +42,10 @@ def test_autoscaler_scales_either_kind_of_stateful_set(api_version, limits, word
 
 @pytest.mark.parametrize(
     ("name", "start"),
-    [("ops", "Caution: Namespace ops would be deleted, with 1 CronJob"), ("empty", "OK:")],
+    [
+        ("ops", "Caution: Namespace ops would be deleted, with 1 CronJob"),
+        ("empty", "Caution: Namespace empty would be deleted, with everything in it"),
+    ],
 )
 def test_deleted_namespace_takes_its_cron_job_along(name, start):
     backup = cron_job("backup", "100m")

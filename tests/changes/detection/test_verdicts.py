@@ -99,10 +99,10 @@ def _web(replicas):
     ],
     ids=lambda value: str(value)[:50],
 )
-def test_only_fail_on_risk_fails_for_a_change_that_completes(command, text, is_risky):
+def test_fail_on_error_passes_a_change_that_completes(command, text, is_risky):
     change = Change(command=command, input=text)
 
-    assert change.answer().code == 0
+    assert change.answer("--fail-on", "error").code == 0
     assert change.answer("--fail-on", "risk").code == is_risky
 
 

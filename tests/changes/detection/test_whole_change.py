@@ -90,11 +90,14 @@ def test_a_named_namespace_comes_first_and_is_accepted_with_its_workloads(accept
     assert (code, out.count(GOES)) == (0, 1)
 
 
-def test_a_named_namespace_without_workloads_is_a_note():
-    code, out = tried([*DB, APP, SPARE], "kubectl delete ns spare", "--fail-on=risk")
+def test_a_named_namespace_without_workloads_calls_for_caution():
+    asked = [*DB, APP, SPARE], "kubectl delete ns spare", "--fail-on=risk"
 
-    assert code == 0
-    assert "Namespace spare would be deleted, with everything in it" in out
+    code, out = tried(*asked)
+
+    assert code == 1
+    assert out.startswith("Caution: Namespace spare would be deleted, with everything in it")
+    assert tried(*asked, "--accept=removed=ns/spare")[0] == 0
 
 
 @pytest.mark.parametrize(("image", "rolls"), [("x:2", True), ("x:1", False)])

@@ -35,4 +35,4 @@ def test_budget_of_the_cluster_is_new_only_if_the_change_makes_it_block(
     got = report(snapshot, manifests(workload("StatefulSet", "x", replicas, "2")), base=base)
 
     rules = ["blocks-drain"] * new + ["risk"] * (replicas == 1)  # the only pod restarts
-    assert ([each.rule for each in got.findings], got.in_base) == (rules, known)
+    assert (sorted(each.rule for each in got.findings), got.in_base) == (rules, known)

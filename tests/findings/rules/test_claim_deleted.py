@@ -17,12 +17,14 @@ def test_findings(name: str) -> None:
 @pytest.mark.parametrize(
     ("options", "code"),
     [
-        ("--prune --fail-on=not-checked", 0),
-        ("--prune --severity=claim-deleted=error", 1),
-        ("--no-prune --severity=claim-deleted=error", 0),
+        ("--prune", 1),
+        ("--prune --accept=data-loss=pvc/prod/data", 0),
+        ("--prune --severity=claim-deleted=note", 0),
+        ("--prune --severity=claim-deleted=note --fail-on=unsafe", 1),
+        ("--no-prune", 0),
     ],
 )
-def test_pruned_claim_fails_the_check_only_on_request(tmp_path, options: str, code: int) -> None:
+def test_pruned_claim_fails_the_check_unless_accepted(tmp_path, options: str, code: int) -> None:
     new, old = tmp_path / "new.yaml", tmp_path / "old.yaml"
     new.write_text(workload("Deployment", "web", 1, "1"))
     old.write_text(new.read_text() + claim("data"))

@@ -11,7 +11,7 @@ expects the loss. Its `disruptions` are what has stopped its pods, such as an ev
 """
 
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from enum import Enum
 from typing import Final
 
@@ -29,6 +29,7 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, certainty_verb
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
+from kschedx.input.redact.pseudonyms import split_image
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.job import CronJob
@@ -53,6 +54,7 @@ from kschedx.replay.simulate.effect_reader import (
 )
 from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.webhook_endpoints import ServedWebhook
 from kschedx.replay.simulate.world import World
 from kschedx.rows.effects import effect_workload_name
 from kschedx.rows.row import Label, Row
@@ -139,27 +141,35 @@ def explain_loss(risk: Risk, change: ChangeResult) -> Risk:
 
 def _webhook_risks(world: World) -> Iterator[Risk]:
     """Yield the harm to all other workloads if an admission webhook loses its last Ready pod."""
-    down_for_good = sorted({served.webhook.name for served in world.webhooks.without_endpoint()})
+    down_for_good = {served.webhook.name: served for served in world.webhooks.without_endpoint()}
     if down_for_good:
-        yield _webhook_outage(down_for_good, _Downtime.FOR_GOOD)
-    interrupted = sorted(world.webhooks.interrupted.keys() - down_for_good)
+        yield _webhook_outage(down_for_good.values(), _Downtime.FOR_GOOD)
+    interrupted = [
+        served for name, served in world.webhooks.interrupted.items() if name not in down_for_good
+    ]
     if not interrupted:
         return
     # `possibly_refused` says that a webhook's own new pod was created while the webhook was down.
     if world.webhooks.possibly_refused:
         yield _webhook_outage(interrupted, _Downtime.MAYBE_FOR_GOOD)
     else:
-        yield replace(_webhook_outage(interrupted, _Downtime.TEMPORARY), is_unavoidable=True)
+        yield replace(_webhook_outage(interrupted, _Downtime.TEMPORARY), is_mild=True)
 
 
-def _webhook_outage(names: list[str], duration: _Downtime) -> Risk:
+def _webhook_outage(webhooks: Collection[ServedWebhook], duration: _Downtime) -> Risk:
+    names = sorted(served.webhook.name for served in webhooks)
     hooks = noun_and_names("admission webhook", names)
-    clause = f"new pods that need {hooks} would be refused {duration.value}"
     # This concerns every workload. The weight puts it before the outage of the webhook's own
     # workload, whose weight begins with 0 or 1.
-    cause = "it loses its last Ready pod"
-    subject = RiskSubject.of(Aspect.WEBHOOKS, *names, duration)
-    return Risk(RiskCode.OUTAGE, None, clause, cause, sort_weight=(2,), subject=subject)
+    return Risk(
+        RiskCode.OUTAGE,
+        None,
+        f"new pods that need {hooks} would be refused {duration.value}",
+        "it loses its last Ready pod",
+        sort_weight=(2,),
+        affected_objects=tuple(sorted({ObjectName.of(served.service) for served in webhooks})),
+        subject=RiskSubject.of(Aspect.WEBHOOKS, *names, duration),
+    )
 
 
 def _deletions_without_effect(change: ChangeResult) -> Iterator[Risk]:
@@ -228,6 +238,9 @@ class _WorkloadRisks(Record, dict=True):
     def risks(self) -> Iterator[Risk]:
         """Yield the workload's risks, without those that a worse one implies."""
         effect = self.effect
+        if self._is_preempted_placeholder:
+            yield self._preemption_risk()
+            return
         is_lost = effect.ends_with_fewer_pods and not (
             effect.not_checked or why_undecided(self.world, effect.owner)
         )
@@ -250,6 +263,22 @@ class _WorkloadRisks(Record, dict=True):
     def _pods_before(self) -> Sequence[LivePod]:
         """The workload's pods before the change."""
         return WorkloadPods.at_start(self.effect.owner, self.world.initial).active
+
+    @property
+    def _is_preempted_placeholder(self) -> bool:
+        """Whether the pods only reserve room for others, which now preempt them.
+
+        Cluster Autoscaler's FAQ describes this overprovisioning: pause pods with a negative
+        priority. They serve nobody, so no service is lost with them.
+        """
+        if self.effect.disruptions != (Disruption.PREEMPTED,):
+            return False
+        pods = [live.pod for live in self._pods_before]
+        images = {
+            split_image(container.image)[0] for pod in pods for container in pod.spec.containers
+        }
+        image_names = {image.rpartition("/")[2] for image in images}
+        return image_names == {"pause"} and all(pod.priority < 0 for pod in pods)
 
     @property
     def _workload_after(self) -> Workload | None:
@@ -339,7 +368,7 @@ class _WorkloadRisks(Record, dict=True):
         if claims := exclusive_claims(self._workload_after):
             why = f"Recreate keeps two pods from writing to {noun_and_names('claim', claims)}"
             risk = replace(risk, rows=(Row(Label.NOTE, f"the gap is expected, as {why}"),))
-        return replace(risk, is_unavoidable=is_job or is_intended)
+        return replace(risk, is_mild=is_job or is_intended)
 
     def _below_budget_risk(self) -> Risk:
         effect = self.effect
@@ -347,7 +376,22 @@ class _WorkloadRisks(Record, dict=True):
         what = f"be below its budget {time}, with {effect.lowest.min} of {effect.before} pods Ready"
         is_certain = effect.lowest.min == effect.lowest.max
         note = self._with_quorum(f"{'' if is_certain else 'may be '}below its budget {time}")
-        return self._risk(RiskCode.OUTAGE, what, note, self._why_stopped, is_certain=is_certain)
+        risk = self._risk(RiskCode.OUTAGE, what, note, self._why_stopped, is_certain=is_certain)
+        return replace(risk, is_mild=self._dips_within_strategy)
+
+    @property
+    def _dips_within_strategy(self) -> bool:
+        """Whether only a rollout stops the workload's pods, and no more than its strategy allows.
+
+        A budget limits only evictions, so it is ordinary that a rollout dips below it.
+        """
+        effect = self.effect
+        item = self._workload_after
+        if effect.disruptions or not isinstance(item, Rollable) or item.recreates:
+            return False
+        kept_by_strategy = effect.wanted - item.max_unavailable_of(effect.wanted)
+        keeps_enough = effect.lowest.min >= min(kept_by_strategy, effect.before)
+        return keeps_enough and not budgets_left_broken(self.world, effect.owner)
 
     def _preemption_risk(self) -> Risk:
         effect = self.effect

@@ -47,8 +47,19 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     if change.drain:
         end_state = change.drain.end_state
         subject = RiskSubject.of(Aspect.LOCAL_VOLUMES, *end_state.lost_claims)
+        lost = tuple(
+            ObjectName(PersistentVolumeClaim.kind_name, *key.split("/"))
+            for key in end_state.lost_claims
+        )
         for row in lost_claim_rows(end_state):
-            yield Risk(RiskCode.DATA_LOSS, None, row.text, change_part=DRAIN, subject=subject)
+            yield Risk(
+                RiskCode.DATA_LOSS,
+                None,
+                row.text,
+                affected_objects=lost,
+                change_part=DRAIN,
+                subject=subject,
+            )
     world = change.world
     before = change.options.before or world.initial.snapshot
 

@@ -2,8 +2,8 @@
 
 A namespace that Helm, a GitOps tool or `kubectl apply --prune` deletes is a risk of data loss,
 because no command names it and it may hold objects that no manifest restores. After an explicit
-`kubectl delete namespace`, only the workloads and claims inside are risks, but the answer still
-names the namespace first.
+`kubectl delete namespace`, the workloads and claims inside are the risks, and the answer names the
+namespace first. A namespace without these still calls for caution, as no input has all its objects.
 """
 
 from collections import Counter
@@ -15,6 +15,7 @@ from kschedx.changes.detection.facts import LostNamespaces, NamespaceDeletion
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, RiskTopic, certainty_verb
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -89,19 +90,32 @@ def mark_namespace_deletions(issues: Sequence[Issue], change: ChangeResult) -> I
     """Yield all issues, and mark the deletions that are part of the deletion of a namespace.
 
     The `namespace_deletion_clause` of such a risk is set to a clause on the namespace, with which
-    the verdict then begins. A namespace that a command names needs no risk of its own, because a
-    user who accepts the loss of its contents has accepted its deletion.
+    the verdict then begins. A user who accepts the loss of a namespace's contents has accepted its
+    deletion, so only the namespaces that no other risk covers get a risk of their own.
     """
     names = _deleted_namespaces(change.writes, change.before)
     deleted = {name.name for name in names}
     clause = _describe_deletion(names, change.before) if names else ""
+    covered: set[str] = set()
     for issue in issues:
         is_deletion = bool(deleted) and issue.code in (RiskCode.DATA_LOSS, RiskCode.REMOVED)
-        is_in_namespace = is_deletion and any(name.namespace in deleted for name in issue.objects)
-        if is_in_namespace and isinstance(issue, Risk):
+        emptied = deleted.intersection(name.namespace for name in issue.objects if is_deletion)
+        if is_namespace_loss(issue):
+            covered.update(name.name for name in issue.objects)
+        if emptied and isinstance(issue, Risk):
+            covered |= emptied
             yield replace(issue, namespace_deletion_clause=clause)
         else:
             yield issue
+    if others := tuple(name for name in names if name.name not in covered):
+        yield Risk(
+            RiskCode.REMOVED,
+            None,
+            _describe_deletion(others, change.before),
+            "that may include Secrets and other objects which kschedx does not read",
+            affected_objects=others,
+            subject=RiskSubject.of(Aspect.DELETED_OBJECTS, *others),
+        )
 
 
 def namespace_notes(change: ChangeResult) -> Iterator[str]:

@@ -2,8 +2,8 @@
 
 A saved snapshot has no environment variables and no data of Secrets. So a manifest that looks
 unchanged may still change `env`, and a written Secret may make Reloader restart the workloads that
-use it. This module simulates a restart of each such workload, and reports its harm as something
-that "may" happen.
+use it. This module simulates a restart of each such workload. Mild harm "may" happen. Worse harm is
+a doubt, because the same manifest would otherwise fail every pipeline, changed or not.
 """
 
 from collections.abc import Iterator
@@ -17,11 +17,14 @@ from kschedx.changes.detection.single_rollout import (
     assess_alone,
 )
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.changes.verdicts.origin import POSSIBLE_ROLLOUT
+from kschedx.changes.verdicts.origin import POSSIBLE_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import (
     ChangeOutcome,
+    Doubt,
+    DoubtCode,
     Issue,
     Risk,
+    Verdict,
     attribute_to_object,
     with_origin_fields,
 )
@@ -56,7 +59,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         assessment = assess_alone(rollout, change.detect).assessment
         issues: list[Issue] = []
         if assessment.risks:
-            issues.append(_as_possible(assessment.risks[0], condition))
+            issues.append(_as_possible(assessment.risks[0], condition, ObjectName.of(item)))
         if assessment.doubts:
             issues.append(assessment.doubts[0])
         for issue in issues:
@@ -76,16 +79,18 @@ def _rollout_conditions(change: ChangeResult) -> dict[Owner, str]:
     return conditions
 
 
-def _as_possible(risk: Risk, condition: str) -> Risk:
-    """Return the risk of a simulated restart as one that happens only under `condition`."""
-    outcome = ChangeOutcome.COMPLETES  # nothing shows that the rollout starts
-    clause = f"{condition}, {risk.clause}"
-    return replace(
+def _as_possible(risk: Risk, condition: str, workload: ObjectName) -> Issue:
+    """Return the risk of a simulated restart as an issue that holds only under `condition`."""
+    possible = replace(
         risk,
-        clause=clause,
+        clause=f"{condition}, {risk.clause}",
         is_certain=False,
-        outcome_override=outcome,
+        outcome_override=ChangeOutcome.COMPLETES,  # nothing shows that the rollout starts
         effect=None,
         origin=None,
         change_part="",
     )
+    if risk.verdict is Verdict.CAUTION:
+        return possible
+    origin = RiskOrigin(workload, possible.clause, risk.cause, risk.rows, about=POSSIBLE_ROLLOUT)
+    return Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False, details=risk.code)
