@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.needed_configs import look_up_for_workloads
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.rollouts.requested_change import RequestedChange, apply_requested_change
 from kschedx.answers.rollouts.sent_change import send_change
@@ -28,6 +29,7 @@ from kschedx.base.words import OnProgress, format_count, no_progress
 from kschedx.changes.scenarios.rollout.change import container_of, with_container, with_replicas
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.assumption import assumption_rows
 from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode
 from kschedx.model.api.pod import Container
@@ -114,8 +116,10 @@ def find_maximum(
         problem = f"the API server refuses {ObjectName.of(stored)}: {refusal.message}"
         hint = refusal.remedy.action if refusal.remedy else None
         raise KschedxError("refused-change", problem, hint=hint)
+    snapshot, unread_configs = look_up_for_workloads([question.item], snapshot, setup)
     rollout_only = replace(
         options,
+        rows=(*options.rows, *assumption_rows(unread_configs)),
         with_fixes=False,
         simulates_rollback=False,
         tests_arriving_pods=False,
