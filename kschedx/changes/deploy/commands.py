@@ -416,12 +416,11 @@ class EditObjects(ChangingCommand, kw_only=True):
                 self._with_namespace(named, server), self.verb, self.patch, self.keys
             )
         )
-        request.untracked_writes.append(write)
-        request.doubts.extend(FieldTreatments(write, server.initial).doubts())
         # A patch may remove a key of a ConfigMap or Secret that pods need.
         if role is KindRole.REFERRED_TO and self.patch is not None:
             address = self._address(named, server)
-            before = server.snapshot.written_config(*address) or ConfigContents()
+            is_gone = server.is_known_to_be_gone(*address)
+            before = server.snapshot.written_config(*address) or ConfigContents(exists=not is_gone)
             if not before.exists:
                 raise RefusedError(
                     f"no {ObjectName(*address)}",
@@ -430,6 +429,8 @@ class EditObjects(ChangingCommand, kw_only=True):
                 )
             server.edited.add(ObjectName(*address))
             request.written_configs[address] = contents_after_patch(self.patch, before)
+        request.untracked_writes.append(write)
+        request.doubts.extend(FieldTreatments(write, server.initial).doubts())
 
 
 class StoreObjects(ChangingCommand, kw_only=True):

@@ -288,6 +288,7 @@ class _SimulatingRunner(CommandRunner):
         self._world = simulation.world
         self._server = ScriptServer(self._world.initial.snapshot, self._world.server)
         self._server.helm_arguments = action.helm_arguments
+        self._server.assumed_configs = self._world.starts.assumed_configs
         self._commands: list[Command] = []
         self._ends: list[CommandEnd] = []
 
