@@ -62,6 +62,7 @@ rules:
       - mutatingadmissionpolicies
       - mutatingwebhookconfigurations
       - validatingadmissionpolicies
+      - validatingadmissionpolicybindings
       - validatingwebhookconfigurations
     verbs: [list]
   # Optional. Without it, new pods get the requests of their workload's newest pod.

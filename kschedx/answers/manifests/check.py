@@ -28,7 +28,7 @@ from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.operated.pod_sets import custom_resources_in
 from kschedx.changes.deploy.target import CHANGED, NEW, Target
 from kschedx.changes.detection.assumptions import assumptions_of
-from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policy_notes
+from kschedx.changes.detection.dry_runs import dry_run_notes
 from kschedx.changes.detection.new_pods.additions import assumed_additions, notes_on_additions
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.verdicts.risk import RiskTopic, Verdict
@@ -115,7 +115,6 @@ def check_cluster(  # noqa: PLR0913
         *plan.notes_on_limits(failing),
         *notes_on_unseen_deletions(change, snapshot),
         *dry_run_notes(list(plan.sync.writes.values()), snapshot, deletes=bool(plan.pruned)),
-        *(() if reported else unasked_policy_notes(plan.writes, snapshot)),
         *notes_on_additions(additions),
     )
     known = tuple(finding.message for finding in settings.apply_to(in_base))

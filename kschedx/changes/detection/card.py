@@ -16,7 +16,7 @@ from kschedx.changes.detection.other_times import OTHER_TIMES_ROW
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.failing_workloads import already_failing_workloads
 from kschedx.changes.scenarios.summary import OTHER_ORDER_ROW, Summary, already_failing_rows
-from kschedx.changes.verdicts.risk import DRAIN, RiskCode, Verdict
+from kschedx.changes.verdicts.risk import DRAIN, RiskCode
 from kschedx.rows.effects import dip_clause
 from kschedx.rows.row import Label, Row, fit_rows_to_card
 
@@ -97,12 +97,10 @@ def _notes(result: ChangeResult) -> Iterator[str]:
     yield from dict.fromkeys(note for command in commands for note in command.end.request.notes)
     # All commands of a script share one `simulated_script`.
     deletes = bool(commands and commands[0].simulated_script.deletes)
-    if result.writes or result.before.dry_run_answers is not None:
-        from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policy_notes
+    if result.before.dry_run_answers is not None:
+        from kschedx.changes.detection.dry_runs import dry_run_notes
 
         yield from dry_run_notes(result.writes, result.before, deletes=deletes)
-        if result.assessment.verdict is Verdict.OK:
-            yield from unasked_policy_notes(result.writes, result.before)
     if deletes:
         from kschedx.changes.detection.leftovers import leftover_notes
 

@@ -1,43 +1,23 @@
-"""Writes the notes of an answer on admission policies and webhooks, which may refuse a change.
+"""Writes the notes of an answer on its dry runs, which policies and webhooks have seen.
 
 With --dry-run=server, kschedx tries the writes on the real API server. The notes then repeat the
-server's warnings, and say what the dry runs did not test. Without that option, one note says which
-policies or webhooks would see the change.
+server's warnings, and say what the dry runs did not test.
 
 A snapshot's `dry_run_answers` is None without that option.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import islice, product
-from typing import Final, NamedTuple
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
+from typing import Final
 
-from kschedx.base.words import inflect, join_few_names, kind_spellings
+from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.accounting import without_api_group
-from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
-from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.cluster.admission.webhooks import namespace_named
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.objects.documents import metadata_of
-from kschedx.replay.apiserver.objects.named import RequestedObject
-from kschedx.replay.apiserver.write import Deleted, Stored, Write
-
-_Validator = ValidatingAdmissionPolicy | ValidatingWebhookConfiguration
+from kschedx.replay.apiserver.write import Stored, Write
 
 _MAX_WARNINGS: Final = 3
 """Maximum number of notes on warnings, and also of notes on refused pods."""
-
-
-class _Request(NamedTuple):
-    """A request to the API server, as far as policies and webhooks select by it."""
-
-    operation: str
-    group: str
-    resources: Collection[str]
-    """The possible spellings of the resource's name."""
-    namespace: str
-    labels: Mapping[str, str]
 
 
 def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) -> Iterator[str]:
@@ -94,54 +74,3 @@ def _name_untested(
 def _repeats_refusal(warning: str, write: Write) -> bool:
     """Return whether a warning of Pod Security says the same as the refusal of the write's pod."""
     return "PodSecurity" in warning and "PodSecurity" in write.dry_run.confirmed_pod_refusal
-
-
-def unasked_policy_notes(writes: Iterable[Write], cluster: Snapshot) -> Iterator[str]:
-    """Yield a note on the validating policies and webhooks that would see a write or its new pods.
-
-    Yield nothing if there are none, or if a dry run has asked them.
-    """
-    validators: list[_Validator] = [
-        *cluster.all(ValidatingAdmissionPolicy).values(),
-        *cluster.all(ValidatingWebhookConfiguration).values(),
-    ]
-    if cluster.dry_run_answers is not None or not validators:
-        return
-    requests = [request for write in writes for request in _requests_of(write)]
-    names = sorted(item.name for item in validators if _sees_any(item, requests, cluster))
-    if names:
-        subject = inflect(len(names), f"policy {names[0]}", f"{len(names)} policies or webhooks")
-        yield f"{subject} may refuse this: --dry-run=server on the live cluster would tell"
-
-
-def _sees_any(validator: _Validator, requests: Sequence[_Request], cluster: Snapshot) -> bool:
-    """Return whether the rules and selectors of a policy or webhook match one of the requests."""
-    for hook in validator.webhooks:
-        for rule, request in product(hook.rules, requests):
-            if not rule.matches_request(request.operation, request.group, request.resources):
-                continue
-            if hook.selects(namespace_named(request.namespace, cluster), request.labels):
-                return True
-    return False
-
-
-def _requests_of(write: Write) -> Iterator[_Request]:
-    """Yield the request that a write sends, and the creation of the new pods that follow it."""
-    if write.is_unchanged or isinstance(write, Deleted):
-        return
-    named = write.requested_object or RequestedObject.of(write.item)
-    name = write.name
-    labels = metadata_of(write.after.document).metadata.labels
-    resources = kind_spellings(name.kind.partition(".")[0])
-    if write.before.typed_object or write.before.document:
-        operations = ["UPDATE"]
-    elif write.after.typed_object:
-        operations = ["CREATE"]
-    else:  # snapshots do not hold this kind, so the object may or may not exist
-        operations = ["CREATE", "UPDATE"]
-    for operation in operations:
-        yield _Request(operation, named.group, resources, name.namespace, labels)
-    old = write.before.typed_object
-    new = write.after.typed_object
-    if isinstance(new, PodOwner) and (old is None or templates_of(old) != templates_of(new)):
-        yield _Request("CREATE", "", ["pods"], name.namespace, new.template.metadata.labels)

@@ -28,6 +28,7 @@ from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.webhooks import (
     MutatingWebhookConfiguration,
     ValidatingAdmissionPolicy,
+    ValidatingAdmissionPolicyBinding,
     ValidatingWebhookConfiguration,
 )
 from kschedx.model.api.workloads.workload import PodOwner, Workload
@@ -164,7 +165,8 @@ class ManifestBuilder(SnapshotBuilder):
             ServiceAccount
             | ValidatingWebhookConfiguration
             | MutatingWebhookConfiguration
-            | ValidatingAdmissionPolicy,
+            | ValidatingAdmissionPolicy
+            | ValidatingAdmissionPolicyBinding,
         ):
             self.count_skipped(kind.name)
             return
@@ -204,7 +206,7 @@ def _refuse_template(item: Object, source: Source) -> None:
         if "{{" in text:
             raise KschedxError(
                 "template-not-rendered",
-                f"{source}: this is a template: it contains {printable(text[:60])!r}",
+                f"{source}: this is a template: it contains {printable(text)[:60]!r}",
                 hint="render it first, for example with helm template",
             )
 

@@ -370,6 +370,8 @@ _WORDS: Final = """
     DisruptionAllowed InsufficientPods SufficientPods SyncFailed
     Unschedulable VolumeAttributesClass WaitForFirstConsumer false hard nodev noexec nosuid soft
     Fail Ignore CONNECT CREATE DELETE UPDATE * */* */eviction pods/* pods/eviction
+    Audit Cluster Deny Namespaced Warn */scale deployments/* deployments/scale statefulsets/*
+    statefulsets/scale
     Auto InPlace InPlaceOrRecreate Initial Off RequestsAndLimits RequestsOnly pods
     ConfigUnsupported FetchingHistory LowConfidence NoPodsMatched RecommendationProvided
     Percent Pods never onsuccess progressively
@@ -399,6 +401,7 @@ WORDS: Final = (
     | kruise.HOOK_BY_STATE.keys()
     | {NODE_ROLES, *KNOWN_ROLES, *(value for _, value in PAUSE_MARKS)}
     | EVENT_WORDS
+    | {kind.plural for kind in kinds.ALL if not kind.is_custom}  # in the rules of policies
     | set(SWITCH_VALUES)
     | {"amd64", "arm64", "linux", "windows"}
     | {"ClusterIP", "ExternalName", "LoadBalancer", "NodePort"}

@@ -255,6 +255,7 @@ _REDACTORS: Final[Mapping[TextCategory, Callable[[StringVisitor, Any], Any]]] = 
         port if isinstance(port, int) else names.text(port, "name")
     ),
     TextCategory.PHRASES: lambda names, message: only_phrases(message, with_names=False),
+    TextCategory.POLICY_EXPRESSION: lambda names, expression: "",
     TextCategory.PRESENCE: lambda names, text: "true",
     TextCategory.QUANTITIES: lambda names, quantities: {
         _redact_resource(names, resource): quantity for resource, quantity in quantities.items()
@@ -303,10 +304,9 @@ class _Redactor(Rewriter):
 
 def _rewriter(names: StringVisitor) -> Rewriter:
     """Return a rewriter that passes every string of an object through `names`."""
-    # A pod's condition is an object and no string. Its own fields are rewritten one by one.
-    categories = (
-        category for category in TextCategory if category is not TextCategory.POD_CONDITION
-    )
+    # These are objects and no strings. Their own fields are rewritten one by one.
+    objects = TextCategory.POD_CONDITION, TextCategory.POLICY
+    categories = (category for category in TextCategory if category not in objects)
     return _Redactor({category: partial(_redact_value, names, category) for category in categories})
 
 

@@ -7,27 +7,48 @@ Upstream: api/admissionregistration/v1 (v1.35.4).
 """
 
 from collections.abc import Collection, Mapping
+from typing import NamedTuple
 
 from kschedx.model.api.meta import LabelSelector, Object, Struct
 from kschedx.model.api.selectors import EXISTS, IN, may_match
+
+
+class AdmissionRequest(NamedTuple):
+    """A request to the API server, as far as the rules of policies and webhooks select by it."""
+
+    operation: str
+    group: str
+    resources: Collection[str]
+    """The possible spellings of the resource's name."""
+    namespace: str
+    name: str = ""
+    """The object's name; empty if a controller will choose it."""
+    subresource: str = ""
 
 
 class WebhookRule(Struct, frozen=True):
     operations: tuple[str, ...] = ()
     resources: tuple[str, ...] = ()
     api_groups: tuple[str, ...] = ()
+    scope: str = ""
 
-    def matches_request(self, operation: str, group: str, resources: Collection[str]) -> bool:
-        """Return whether the rule matches an operation on any of the `resources` in a group."""
-        if {operation, "*"}.isdisjoint(self.operations):
+    def matches_request(self, request: AdmissionRequest) -> bool:
+        """Return whether the rule matches the operation and the resource of a request."""
+        if {request.operation, "*"}.isdisjoint(self.operations):
             return False
-        names_resource = not set(resources).isdisjoint(self.resources)
+        if self.scope == ("Cluster" if request.namespace else "Namespaced"):
+            return False
+        resources = set()
+        for entry in self.resources:
+            resource, _, subresource = entry.partition("/")
+            if subresource in (request.subresource, "*"):
+                resources.add(resource)
+        names_resource = not resources.isdisjoint(request.resources)
         if not self.api_groups:
             # Older snapshot files lack the groups. A wildcard may then be meant for another group.
             return names_resource
-        matches_group = not {group, "*"}.isdisjoint(self.api_groups)
-        has_wildcard = not {"*", "*/*"}.isdisjoint(self.resources)
-        return matches_group and (names_resource or has_wildcard)
+        matches_group = not {request.group, "*"}.isdisjoint(self.api_groups)
+        return matches_group and (names_resource or "*" in resources)
 
     @property
     def matches_creations(self) -> bool:
@@ -110,10 +131,27 @@ class MutatingWebhookConfiguration(Object, frozen=True, kw_only=True):
     webhooks: tuple[Webhook, ...] = ()
 
 
+class PolicyRule(WebhookRule, frozen=True):
+    resource_names: tuple[str, ...] = ()
+
+
 class MatchResources(Struct, frozen=True):
-    resource_rules: tuple[WebhookRule, ...] = ()
+    resource_rules: tuple[PolicyRule, ...] = ()
     namespace_selector: LabelSelector | None = None
     object_selector: LabelSelector | None = None
+    exclude_resource_rules: tuple[PolicyRule, ...] = ()
+
+    def matches_request(self, request: AdmissionRequest) -> bool:
+        """Return whether the rules may match a request. Without any rule, all requests match."""
+        for rule in self.exclude_resource_rules:
+            has_name = not rule.resource_names or request.name in rule.resource_names
+            if has_name and rule.matches_request(request):
+                return False
+        for rule in self.resource_rules:
+            names_others = rule.resource_names and request.name not in ("", *rule.resource_names)
+            if not names_others and rule.matches_request(request):
+                return True
+        return not self.resource_rules
 
 
 class PolicySpec(Struct, frozen=True):
@@ -145,5 +183,38 @@ class MutatingAdmissionPolicy(AdmissionPolicy, frozen=True, kw_only=True):
     pass
 
 
+class PolicyExpression(Struct, frozen=True):
+    expression: str = ""
+
+
+class PolicyVariable(Struct, frozen=True):
+    name: str = ""
+    expression: str = ""
+
+
+class ValidatingPolicySpec(PolicySpec, frozen=True):
+    """A snapshot file has one validation in place of all expressions: the fields that they read."""
+
+    match_conditions: tuple[PolicyExpression, ...] = ()
+    variables: tuple[PolicyVariable, ...] = ()
+    validations: tuple[PolicyExpression, ...] = ()
+    """An older snapshot has none, and in a redacted one their expressions are empty."""
+
+
 class ValidatingAdmissionPolicy(AdmissionPolicy, frozen=True, kw_only=True):
-    pass
+    spec: ValidatingPolicySpec = ValidatingPolicySpec()
+
+
+class PolicyBindingSpec(Struct, frozen=True):
+    policy_name: str = ""
+    validation_actions: tuple[str, ...] = ()
+    match_resources: MatchResources = MatchResources()
+
+
+class ValidatingAdmissionPolicyBinding(Object, frozen=True, kw_only=True):
+    spec: PolicyBindingSpec = PolicyBindingSpec()
+
+    @property
+    def denies(self) -> bool:
+        """Whether a request that fails the policy is refused, and not only warned of or logged."""
+        return "Deny" in self.spec.validation_actions

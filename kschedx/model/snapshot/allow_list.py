@@ -30,6 +30,7 @@ from kschedx.model.api.optional import (
 from kschedx.model.api.pod import PodCondition
 from kschedx.model.api.quantity import is_quantity
 from kschedx.model.api.vertical_autoscaler import STARTUP_BOOST, VPA_UPDATES, VpaUpdates
+from kschedx.model.api.webhooks import ValidatingPolicySpec
 from kschedx.model.api.workloads.argo_rollout import SCALE_DOWN_DEADLINE
 from kschedx.model.api.workloads.leaderworkerset import (
     EXCLUSIVE_TOPOLOGY,
@@ -108,7 +109,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     TextCategory.GENERATED_NAME: "ObjectMeta.generate_name",
     TextCategory.GROUP: """
         NodeClassReference.group OwnerReference.api_version ResourceClaimConsumerReference.api_group
-        TypedReference.api_group WebhookRule.api_groups
+        TypedReference.api_group WebhookRule.api_groups PolicyRule.api_groups
     """,
     TextCategory.IMAGE: "Container.image ContainerImage.names ImageVolume.reference",
     TextCategory.KEY: """
@@ -176,6 +177,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
         ReclaimablePods.name ResourceFlavorSpec.topology_name
         ServicePort.name ServiceSpec.load_balancer_class Webhook.name
         MatchCondition.name WebhookService.name WebhookService.namespace
+        PolicyBindingSpec.policy_name PolicyRule.resource_names
     """,
     TextCategory.NAMES_AND_TIMES: "PodDisruptionBudgetStatus.disrupted_pods",
     TextCategory.NUMBER: """
@@ -195,6 +197,10 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
         VolumeError.message
     """,
     TextCategory.POD_CONDITION: "PodStatus.conditions",
+    TextCategory.POLICY: "ValidatingAdmissionPolicy.spec",
+    TextCategory.POLICY_EXPRESSION: """
+        PolicyExpression.expression PolicyVariable.expression PolicyVariable.name
+    """,
     TextCategory.PORT: "ServicePort.target_port",
     TextCategory.QUANTITIES: """
         ResourceTransformation.outputs
@@ -301,6 +307,8 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
         ResourceSettings.quota_check_strategy ResourceTransformation.strategy
         ServicePort.protocol ServiceSpec.external_traffic_policy ServiceSpec.ip_families
         ServiceSpec.type Webhook.failure_policy WebhookRule.operations WebhookRule.resources
+        WebhookRule.scope PolicyRule.operations PolicyRule.resources PolicyRule.scope
+        PolicyBindingSpec.validation_actions
         ContainerPolicy.controlled_values ContainerPolicy.mode UpdatePolicy.update_mode
     """,
 }
@@ -530,12 +538,20 @@ def _allowed_configuration(data: StringMap) -> StringMap:
     return trim_to_volcano_settings(data) | trim_to_status(data) | trim_to_kueue_settings(data)
 
 
+def _allowed_policy(spec: ValidatingPolicySpec) -> ValidatingPolicySpec:
+    """Reduce a policy's expressions, which may quote any value, to the fields that they read."""
+    from kschedx.model.cel.policy_reads import with_only_reads
+
+    return with_only_reads(spec)
+
+
 _ALLOW_LIST_CONVERSIONS: Final[Mapping[TextCategory, Conversion]] = {
     TextCategory.ANNOTATIONS: _allowed_annotations,
     TextCategory.CONFIGURATION: _allowed_configuration,
     TextCategory.MESSAGE: lambda message: "",
     TextCategory.PHRASES: only_phrases,
     TextCategory.POD_CONDITION: _allowed_condition,
+    TextCategory.POLICY: _allowed_policy,
 }
 apply_allow_list: Final = Rewriter(_ALLOW_LIST_CONVERSIONS)
 """Rewriter that removes from an object everything that a snapshot file may not contain."""

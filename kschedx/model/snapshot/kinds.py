@@ -46,6 +46,7 @@ from kschedx.model.api.webhooks import (
     MutatingAdmissionPolicy,
     MutatingWebhookConfiguration,
     ValidatingAdmissionPolicy,
+    ValidatingAdmissionPolicyBinding,
     ValidatingWebhookConfiguration,
 )
 from kschedx.model.api.workloads.advanced_statefulset import AdvancedStatefulSet
@@ -323,6 +324,12 @@ ALL: Final[tuple[Kind, ...]] = (
         is_custom=True,
     ),
     Kind(ValidatingAdmissionPolicy, _ADMISSION, "validatingadmissionpolicies", namespaced=False),
+    Kind(
+        ValidatingAdmissionPolicyBinding,
+        _ADMISSION,
+        "validatingadmissionpolicybindings",
+        namespaced=False,
+    ),
     Kind(
         VerticalPodAutoscaler,
         ("autoscaling.k8s.io",),

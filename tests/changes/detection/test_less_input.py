@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from tests.changes.detection.manifests import both_reports, deployment, listed, manifest, running
+from tests.changes.detection.manifests import both_reports, deployment, listed, running
 from tests.changes.detection.recordings import (
     FOLDER,
     RECORDED,
@@ -122,26 +122,3 @@ def test_a_single_replica_goes_down_whatever_is_unknown_about_its_volume(tmp_pat
 
     assert risks_of(report) == {"outage prod/new"}
     assert report["assessment"]["doubts"]
-
-
-@pytest.mark.parametrize(
-    ("groups", "resources", "is_named"),
-    [
-        (["apps"], ["deployments"], True),
-        ([""], ["pods"], True),
-        (["*"], ["*"], True),
-        (["example.com"], ["*"], False),
-        ([""], ["services"], False),
-    ],
-)
-def test_an_ok_names_the_policy_that_was_not_asked(groups, resources, is_named, tmp_path):
-    rule = {"apiGroups": groups, "resources": resources, "operations": ["CREATE", "UPDATE"]}
-    spec = {"matchConstraints": {"resourceRules": [rule]}}
-    policy = manifest(
-        "admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", "team", spec=spec
-    )
-    cluster = running(tmp_path, deployment(), policy)
-
-    for report in both_reports(tmp_path, deployment({"image": "app:2"}), cluster=cluster):
-        assert report["assessment"]["verdict"] == "ok"
-        assert ("policy team may refuse this" in json.dumps(report)) is is_named

@@ -22,6 +22,7 @@ from kschedx.changes.detection.detectors import (
     no_restart,
     no_rollout,
     node_loss,
+    policies,
     possible_rollouts,
     refused,
     side_effects,
@@ -61,6 +62,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     side_effects.detect,  # something else happens that is probably not meant
     node_loss.detect,  # the pods of a lost node would fit nowhere else
     possible_rollouts.detect,  # a field that the input lacks may start a harmful rollout
+    policies.detect,  # a policy or a webhook may refuse a write or its pods
     unread.detect,  # objects of a kind that was not read may show a risk
     assumed_gates.detect,  # a feature gate that is assumed to be off may be on
 )

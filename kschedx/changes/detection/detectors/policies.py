@@ -1,0 +1,68 @@
+"""Raises a doubt if a policy or a webhook of the cluster may refuse a write or its pods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from kschedx.base.record import replace
+from kschedx.base.words import join_few_names
+from kschedx.changes.deploy.accounting import without_api_group
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
+
+if TYPE_CHECKING:
+    from kschedx.changes.detection.admission_requests import SeenRequest
+    from kschedx.changes.detection.validators import PossibleRefusal
+
+
+def detect(change: ChangeResult) -> Iterator[Doubt]:
+    """Yield one doubt for each write that policies or webhooks may refuse."""
+    cluster = change.before
+    has_validators = cluster.all(ValidatingAdmissionPolicy) or cluster.all(
+        ValidatingWebhookConfiguration
+    )
+    if not (has_validators and change.writes):
+        return
+    from kschedx.changes.detection.validators import possible_refusals
+
+    for refusals in possible_refusals(change):
+        doubt = _doubt_about(refusals, cluster)
+        yield replace(doubt, script_line=change.line_of(refusals[0].seen.write))
+
+
+def _doubt_about(refusals: Sequence[PossibleRefusal], cluster: Snapshot) -> Doubt:
+    first, *others = refusals
+    name = without_api_group(first.seen.write.name)
+    subject = f"the pods of {name}" if first.seen.is_by_controller else str(name)
+    rows = [Row(Label.CHECK, _how_to_ask(first.seen, cluster))]
+    if others:
+        names = join_few_names([refusal.validator for refusal in others])
+        rows.insert(0, Row(Label.UNSURE, f"{names} may refuse it too"))
+    origin = RiskOrigin(
+        name,
+        f"{first.validator} may refuse {subject}",
+        f"it {first.reason}",
+        tuple(rows),
+        about="policy",
+        cause=(first.validator, first.reason),  # `check` reports these objects together
+    )
+    validators = tuple(refusal.validator for refusal in refusals)
+    return Doubt.of(origin, DoubtCode.MAY_BE_REFUSED, details=validators)
+
+
+def _how_to_ask(seen: SeenRequest, cluster: Snapshot) -> str:
+    """Return how the user gets the API server's own answer."""
+    if seen.request.operation == "DELETE":
+        return "kschedx sends no deletion, so ask with kubectl delete --dry-run=server"
+    if seen.request.subresource:
+        return "kschedx sends no scaling, so ask with kubectl scale --dry-run=server"
+    if cluster.dry_run_answers is not None:
+        return "--dry-run=server could not test this. Ask again once the earlier steps are applied"
+    if cluster.is_from_api_server:
+        return "ask the API server: give kschedx the option --dry-run=server"
+    return "ask the live cluster: give kschedx the option --dry-run=server in place of -f"

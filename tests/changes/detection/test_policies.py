@@ -1,0 +1,205 @@
+"""A policy or a webhook that may refuse a change is a doubt, and harmless changes stay OK."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.changes.detection.manifests import (
+    both_reports,
+    cron_job,
+    deployment,
+    manifest,
+    messages,
+    named,
+    running,
+)
+from tests.changes.detection.policy_cases import (
+    CASES,
+    FOREIGN,
+    MORE_CPU,
+    NO_OWNER,
+    POD,
+    POD_REGISTRY,
+    PODS,
+    RUNNING,
+    UNPRIVILEGED,
+    WITH_ENV,
+    WITH_SIDECAR,
+    changed,
+    cluster_object,
+    in_namespace,
+    policy,
+    rule,
+)
+from tests.changes.detection.recordings import report_of, tried
+from tests.questions import ask
+
+NAMESPACE = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "prod"}}
+DIGEST = "@sha256:" + "a" * 64
+NEW_TAG = changed(image="registry.example/app:2")
+
+
+def doubts(report):
+    return messages(report, "may-be-refused")
+
+
+def webhook(on=PODS, **fields):
+    hook = {"name": "check.example.com", "rules": [on], **fields}
+    return cluster_object("ValidatingWebhookConfiguration", webhooks=[hook])
+
+
+def snapshot_of(cluster, folder, *options):
+    file = folder / "snapshot.json"
+    code, *_ = ask("snapshot", str(file), *cluster, *options)
+    assert code == 0
+    return "-f", str(file)
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_a_change_is_a_doubt_only_if_a_denying_policy_reads_it(name, tmp_path):
+    case = CASES[name]
+    cluster = running(tmp_path, NAMESPACE, RUNNING, *case.policy)
+
+    for report in both_reports(tmp_path, case.new, cluster=cluster):
+        assert ("policy rules may refuse" in doubts(report)) is case.is_refused
+        assert report["assessment"]["verdict"] == ("not-checked" if case.is_refused else "ok")
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_a_snapshot_gives_the_same_doubts(name, tmp_path):
+    case = CASES[name]
+    cluster = snapshot_of(running(tmp_path, NAMESPACE, RUNNING, *case.policy), tmp_path)
+
+    for report in both_reports(tmp_path, case.new, cluster=cluster):
+        assert ("policy rules may refuse" in doubts(report)) is case.is_refused
+
+
+def test_a_field_that_a_snapshot_lacks_may_have_changed(tmp_path):
+    rules = policy(f"{POD}.containers.all(c, c.?env.orValue([]).all(e, e.name != 'MODE'))")
+    cluster = snapshot_of(running(tmp_path, NAMESPACE, RUNNING, *rules), tmp_path)
+
+    for report in both_reports(tmp_path, WITH_ENV, cluster=cluster):
+        assert "whose old value the snapshot lacks" in doubts(report)
+
+
+@pytest.mark.parametrize("options", [(), ("--redact",)])
+def test_a_snapshot_has_no_value_of_an_expression(options, tmp_path):
+    rules = policy(f"{POD}.containers.all(c, c.env.all(e, e.value != 'hunter2'))")
+    _, file = snapshot_of(running(tmp_path, NAMESPACE, RUNNING, *rules), tmp_path, *options)
+
+    text = Path(file).read_text()
+
+    assert "hunter2" not in text
+    assert '"validationActions":["Deny"]' in text
+
+
+def test_a_redacted_policy_may_read_any_field(tmp_path):
+    cluster = running(tmp_path, NAMESPACE, RUNNING, *policy(UNPRIVILEGED))
+    cluster = snapshot_of(cluster, tmp_path, "--redact")
+    items = json.loads(Path(cluster[1]).read_text())["items"]
+    names = next(item["metadata"] for item in items if item["kind"] == "Deployment")
+
+    script = f"kubectl set env deploy/{names['name']} A=b -n {names['namespace']}"
+
+    assert "may read a field that changes" in doubts(tried(cluster, script))
+
+
+def test_a_policy_counts_as_denying_if_the_bindings_were_not_read(tmp_path):
+    option, file, _ = running(tmp_path, NAMESPACE, RUNNING, policy()[0])
+
+    for report in both_reports(tmp_path, FOREIGN, cluster=(option, file)):
+        assert "policy rules may refuse" in doubts(report)
+
+
+@pytest.mark.parametrize(
+    ("new", "reason"),
+    [
+        (named(RUNNING, "other"), "checks each new one"),
+        (cron_job(), "checks each new one"),
+        (FOREIGN, "another registry, other.example"),
+        (changed(image="app:1"), "another registry, docker.io"),
+        (changed(image="registry.example/app:latest"), "the tag latest"),
+        (changed(image="registry.example/app"), "the tag latest"),
+        (changed(securityContext={"runAsUser": 0}), "new security settings"),
+        (deployment({"image": "registry.example/app:1"}, hostNetwork=True), "security settings"),
+        (NEW_TAG, ""),
+        (changed(image=f"registry.example/app:2{DIGEST}"), ""),
+        (changed(image="registry.example/other:1"), ""),
+        (WITH_SIDECAR, ""),
+        (MORE_CPU, ""),
+        (WITH_ENV, ""),
+        (RUNNING, ""),
+        (manifest("v1", "ConfigMap", data={"a": "b"}), ""),
+    ],
+)
+@pytest.mark.parametrize("on", [PODS, rule("*", "*")])
+def test_a_webhook_is_a_doubt_for_what_webhooks_usually_check(on, new, reason, tmp_path):
+    cluster = running(tmp_path, NAMESPACE, RUNNING, webhook(on))
+
+    for report in both_reports(tmp_path, new, cluster=cluster):
+        assert bool(doubts(report)) is bool(reason)
+        assert reason in doubts(report)
+
+
+def test_a_webhook_of_other_namespaces_is_no_doubt(tmp_path):
+    hook = webhook(namespaceSelector=in_namespace("test"))
+    cluster = running(tmp_path, NAMESPACE, RUNNING, hook)
+
+    assert [doubts(each) for each in both_reports(tmp_path, FOREIGN, cluster=cluster)] == ["", ""]
+
+
+@pytest.mark.parametrize("validators", [policy(), [webhook()]])
+@pytest.mark.parametrize(("tag", "is_doubt"), [(":2", True), (f":2{DIGEST}", False)])
+def test_a_new_tag_is_a_doubt_if_it_drops_the_digest(validators, tag, is_doubt, tmp_path):
+    pinned = changed(image=f"registry.example/app:1{DIGEST}")
+    cluster = running(tmp_path, NAMESPACE, pinned, *validators)
+
+    report = tried(cluster, f"kubectl set image deploy/new app=registry.example/app{tag} -n prod")
+
+    assert bool(doubts(report)) is is_doubt
+
+
+@pytest.mark.parametrize(
+    ("rules", "command", "is_doubt"),
+    [
+        (policy(), "rollout restart deploy/new", False),
+        (policy(POD_REGISTRY, PODS), "rollout restart deploy/new", False),
+        (policy("request.userInfo.username != 'a'", PODS), "rollout restart deploy/new", False),
+        (policy("object.spec.replicas < 3"), "scale deploy/new --replicas=3", False),
+        (
+            policy("object.spec.replicas < 3", rule("deployments/scale")),
+            "scale deploy/new --replicas=3",
+            True,
+        ),
+        (policy(), "delete deploy/new", False),
+        (policy("false", rule(operations=["DELETE"])), "delete deploy/new", True),
+        (policy(NO_OWNER, rule("configmaps", "")), "label configmap a owner=b", True),
+        (policy("!has(object.data)", rule("configmaps", "")), "label configmap a owner=b", False),
+        (policy(), "create deployment other --image=busybox:1", True),
+    ],
+)
+def test_a_command_is_a_doubt_if_a_policy_sees_its_request(rules, command, is_doubt, tmp_path):
+    cluster = running(tmp_path, NAMESPACE, RUNNING, *rules)
+
+    report = tried(cluster, f"kubectl {command} -n prod", "--no-fixes")
+
+    assert bool(doubts(report)) is is_doubt
+
+
+def test_the_check_row_names_the_dry_run(tmp_path):
+    cluster = running(tmp_path, NAMESPACE, RUNNING, *policy())
+    command = "kubectl set image deploy/new app=other.example/app:1 -n prod"
+
+    screen = " ".join(ask("try", *cluster, *command.split()).out.split())
+
+    assert "Check ask the live cluster: give kschedx the option --dry-run=server" in screen
+
+
+def test_simulate_upgrade_has_the_doubt_too(tmp_path):
+    cluster = running(tmp_path, NAMESPACE, RUNNING, *policy())
+    edit = "--image", "app=other.example/app:1"
+
+    report = report_of("simulate-upgrade", "deploy/new", "-n", "prod", *edit, *cluster)
+
+    assert "policy rules may refuse" in doubts(report)
