@@ -19,6 +19,7 @@ from kschedx.answers.manifests.check_result import (
     worst_outcome,
 )
 from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.needed_configs import needs_of_apply, simulate_with_needed_configs
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
@@ -80,7 +81,9 @@ def check_cluster(  # noqa: PLR0913
     find_in = partial(
         _collect_findings, change=change, setup=setup, settings=settings, with_fixes=with_fixes
     )
-    new, in_base, applied = find_in(snapshot)
+    (new, in_base, applied), unread_configs = simulate_with_needed_configs(
+        find_in, lambda found: needs_of_apply(found[-1]), snapshot, setup
+    )
     is_cluster_assumed = bool(assumed_cluster_notes)
     if is_cluster_assumed:
         # Pods that must keep apart may spread to the nodes that were assumed for other workloads,
@@ -130,7 +133,7 @@ def check_cluster(  # noqa: PLR0913
         deleted=tuple(sorted(map(ObjectName.of, plan.pruned))),
         rolled_out=tuple(target.shown_name for target in applied.targets if _rolls_out(target)),
         seem_unchanged=plan.seem_unchanged,
-        assumptions=assumptions_of(plan.sync.writes.values(), (), snapshot),
+        assumptions=(*assumptions_of(plan.sync.writes.values(), (), snapshot), *unread_configs),
         in_base=len(known),
         known=known,
     )
