@@ -201,7 +201,7 @@ def test_stored_steps_of_scaling_count_only_since_the_workload_has_run(capsys) -
             "no-endpoints",
         ),
         ("""patch cm settings -p '{"data": {"a": "2"}}'""", "Reloader restarts"),
-        ("scale deploy/new --replicas=2", "policy team may refuse"),
+        ("set env deploy/new MODE=fast", "policy team may refuse"),
     ],
 )
 def test_ports_restarts_and_policies_of_an_old_snapshot_are_read(

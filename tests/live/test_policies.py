@@ -19,7 +19,9 @@ PATHS = (
 
 @pytest.fixture(scope="module")
 def server(binaries, tmp_path_factory):
-    with ControlPlane(binaries, tmp_path_factory.mktemp("policies"), scheduler=False) as plane:
+    folder = tmp_path_factory.mktemp("policies")
+    options = ["--allow-privileged=true"]
+    with ControlPlane(binaries, folder, scheduler=False, server_options=options) as plane:
         room = {"cpu": "8", "memory": "16Gi", "pods": "110"}
         status = {"allocatable": room, "conditions": [{"type": "Ready", "status": "True"}]}
         plane.api.create("/api/v1/nodes", {"metadata": {"name": "n1"}, "status": status})

@@ -67,6 +67,11 @@ class SeenRequest(Record):
         return not any(version.typed_object or version.document for version in versions)
 
     @property
+    def is_between_workload_and_pods(self) -> bool:
+        """Whether this creates the ReplicaSet of a Deployment, or the Job of a CronJob."""
+        return self.is_by_controller and "pods" not in self.request.resources
+
+    @property
     def changes(self) -> list[FieldChange]:
         """The changed fields in this request, with their paths in the written object."""
         length = len(self.root)

@@ -55,13 +55,21 @@ def possible_refusals(change: ChangeResult) -> Iterator[list[PossibleRefusal]]:
     for write in change.writes:
         if isinstance(write, Refused) or write.is_unchanged:
             continue
-        by_validator: dict[str, PossibleRefusal] = {}
+        by_validator: dict[str, list[PossibleRefusal]] = {}
         for seen in requests_of(write, change.before, is_scale=id(write) in scalings):
-            if not _is_answered(seen):
-                for refusal in validators.possible_refusals(seen):
-                    by_validator.setdefault(refusal.validator, refusal)
-        if by_validator:
-            yield list(by_validator.values())
+            for refusal in validators.possible_refusals(seen):
+                by_validator.setdefault(refusal.validator, []).append(refusal)
+        if unanswered := list(filter(None, map(_first_unanswered, by_validator.values()))):
+            yield unanswered
+
+
+def _first_unanswered(refusals: Sequence[PossibleRefusal]) -> PossibleRefusal | None:
+    """Return the first of one validator's possible refusals that no dry run has settled."""
+    # No ReplicaSet or Job is sent, but the answer for its workload or its pod stands for it.
+    sent = [refusal for refusal in refusals if not refusal.seen.is_between_workload_and_pods]
+    if not sent:
+        return refusals[0]
+    return next((refusal for refusal in sent if not _is_answered(refusal.seen)), None)
 
 
 def _is_answered(seen: SeenRequest) -> bool:

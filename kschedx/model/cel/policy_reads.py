@@ -32,6 +32,8 @@ _PASSING_FUNCTIONS: Final = frozenset(
     {"_+_", "dyn", "flatten", "optional.of", "or", "orValue", "value"}
 )
 """The functions whose result consists of their arguments, such as two joined lists."""
+_MAPS: Final = frozenset({"annotations", "data", "labels", "limits", "nodeSelector", "requests"})
+"""The usual maps, in which the operator `in` looks for a key."""
 _MAX_FIELDS: Final = 100
 """The most fields that one part of an expression stands for. Any more count as read whole."""
 
@@ -175,7 +177,12 @@ class _ReadFinder:
                 self.read(condition, scope)
                 return self._joined(branches, scope)
             case "@in", (Literal(value=str(name)), operand):
-                self._record(self._select(operand, name, scope), Depth.PRESENCE)
+                # What is looked up in a list is a value, which may be secret, and so is no step.
+                for steps in self.fields_of(operand, scope):
+                    is_key = bool(steps) and steps[-1] in _MAPS
+                    self.reads.add(
+                        FieldRead((*steps, name), Depth.PRESENCE) if is_key else FieldRead(steps)
+                    )
             case ("_==_" | "_!=_", (operand, Literal(value=None))) | ("hasValue", (operand,)):
                 self.read(operand, scope, Depth.PRESENCE)
             case "size", (operand,):

@@ -85,7 +85,7 @@ def test_a_field_that_a_snapshot_lacks_may_have_changed(tmp_path):
 
 @pytest.mark.parametrize("options", [(), ("--redact",)])
 def test_a_snapshot_has_no_value_of_an_expression(options, tmp_path):
-    rules = policy(f"{POD}.containers.all(c, c.env.all(e, e.value != 'hunter2'))")
+    rules = policy(f"{POD}.containers.all(c, c.name != 'hunter2' && !('hunter2' in c.args))")
     _, file = snapshot_of(running(tmp_path, NAMESPACE, RUNNING, *rules), tmp_path, *options)
 
     text = Path(file).read_text()

@@ -37,7 +37,8 @@ def fields_with_text() -> Iterator[str]:
 
 def test_every_field_with_text_is_listed() -> None:
     """A new field: say in allow_list.py what it holds, or leave it out of the type."""
-    assert set(fields_with_text()) == FIELD_CATEGORIES.keys() - {"PodStatus.conditions"}
+    whole_objects = {"PodStatus.conditions", "ValidatingAdmissionPolicy.spec"}
+    assert set(fields_with_text()) == FIELD_CATEGORIES.keys() - whole_objects
 
 
 def test_a_field_that_is_not_listed_cannot_be_saved(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -38,7 +38,9 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
 def _doubt_about(refusals: Sequence[PossibleRefusal], cluster: Snapshot) -> Doubt:
     first, *others = refusals
     name = without_api_group(first.seen.write.name)
-    subject = f"the pods of {name}" if first.seen.is_by_controller else str(name)
+    subject = str(name)
+    if first.seen.is_by_controller:
+        subject = f"the {min(first.seen.request.resources)} of {name}"
     rows = [Row(Label.CHECK, _how_to_ask(first.seen, cluster))]
     if others:
         names = join_few_names([refusal.validator for refusal in others])
@@ -61,8 +63,10 @@ def _how_to_ask(seen: SeenRequest, cluster: Snapshot) -> str:
         return "kschedx sends no deletion, so ask with kubectl delete --dry-run=server"
     if seen.request.subresource:
         return "kschedx sends no scaling, so ask with kubectl scale --dry-run=server"
+    if seen.is_between_workload_and_pods or seen.is_unread:
+        return "kschedx's --dry-run=server does not send this request, so read the policy"
     if cluster.dry_run_answers is not None:
-        return "--dry-run=server could not test this. Ask again once the earlier steps are applied"
+        return "--dry-run=server could not test this. It needs the namespace and the earlier steps"
     if cluster.is_from_api_server:
         return "ask the API server: give kschedx the option --dry-run=server"
     return "ask the live cluster: give kschedx the option --dry-run=server in place of -f"

@@ -124,7 +124,7 @@ def dry_run_question_for(
     )
     is_edit = proposal.manifest is None  # a command such as `kubectl set image`
     # kubectl scale writes to a subresource, which takes other rights.
-    is_scaling = is_edit and [change.path for change in write.changes] == [("spec", "replicas")]
+    is_scaling = method.manager == "kubectl-scale"
     if write.validation.is_malformed or is_new_namespace or is_scaling:
         return None
 
