@@ -57,6 +57,7 @@ rules:
     resources: [serviceaccounts]
     verbs: [list]
   # Optional. Without it, answers cannot name the webhooks and policies that may refuse or change pods.
+  # Without the bindings, each policy counts as denying.
   - apiGroups: [admissionregistration.k8s.io]
     resources:
       - mutatingadmissionpolicies

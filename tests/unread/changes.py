@@ -227,6 +227,7 @@ _BYSTANDERS = [
     item("KubeWorkload", spec={}),
     item("MutatingAdmissionPolicy", spec={"matchConstraints": _POD_RULE}),
     item("ValidatingAdmissionPolicy", spec={"matchConstraints": _POD_RULE}),
+    item("ValidatingAdmissionPolicyBinding", spec={"policyName": "web"}),
 ]
 
 

@@ -186,7 +186,7 @@ def _why_policy_may_refuse(
     if field := seen.change_read_by(reads):
         return f"reads {field}, which changes"
     if field := seen.uncompared_field(reads):
-        return f"reads {field}, whose old value the snapshot lacks"
+        return f"reads {field}, whose old value the input lacks"
     return ""
 
 

@@ -80,7 +80,7 @@ def test_a_field_that_a_snapshot_lacks_may_have_changed(tmp_path):
     cluster = snapshot_of(running(tmp_path, NAMESPACE, RUNNING, *rules), tmp_path)
 
     for report in both_reports(tmp_path, WITH_ENV, cluster=cluster):
-        assert "whose old value the snapshot lacks" in doubts(report)
+        assert "whose old value the input lacks" in doubts(report)
 
 
 @pytest.mark.parametrize("options", [(), ("--redact",)])
