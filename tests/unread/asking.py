@@ -1,12 +1,15 @@
 """Asks `try` and `check` about a change, on a fake API server or on a file."""
 
+import io
 import json
+from contextlib import contextmanager
 from unittest import mock
 
 from kschedx.model.snapshot import kinds
 from tests.changes.detection.manifests import saved
 from tests.changes.detection.recordings import report_of
 from tests.input.live.listing_server import ListingServer
+from tests.questions import ask
 
 
 def kind_of(item):
@@ -17,30 +20,52 @@ def commands_for(change):
     return ("try", "check") if change.manifests else ("try",)
 
 
-def _verdict(command, change, folder, *source):
-    """Return the verdict; "error" if the command ends with an error about its input."""
+def _question(command, change, folder):
+    """Return the arguments of the command, and the script for its standard input, if any."""
     file = saved(folder, *change.manifests)
     if command == "check":
-        report = report_of("check", file, "--no-config", "--allow-empty", *source)
-    else:
-        script = change.script or f"kubectl apply -f {file}"
-        report = report_of("try", "--no-fixes", "-n", "shop", *source, script=script)
+        return ("check", file, "--no-config", "--allow-empty"), None
+    return ("try", "--no-fixes", "-n", "shop"), change.script or f"kubectl apply -f {file}"
+
+
+def _verdict(command, change, folder, *source):
+    """Return the verdict; "error" if the command ends with an error about its input."""
+    arguments, script = _question(command, change, folder)
+    report = report_of(*arguments, *source, script=script)
     return report["assessment"]["verdict"] if report else "error"
 
 
-def verdict_of_server(command, change, folder, failing=None, status=403):
-    """Return the verdict on a live cluster, whose list of the kind `failing` gets this status."""
-    server = ListingServer(
-        change.objects, failures={(failing.groups[0], failing.plural): status} if failing else {}
-    )
+@contextmanager
+def live_cluster(objects, folder, failing=None, status=403):
+    """Yield the options for a cluster whose list of the kind `failing` gets this status."""
+    failures = {(failing.groups[0], failing.plural): status} if failing else {}
+    server = ListingServer(objects, failures=failures)
     config = {
         "current-context": "test",
         "contexts": [{"name": "test", "context": {"cluster": "test"}}],
         "clusters": [{"name": "test", "cluster": {"server": "http://127.0.0.1:1"}}],
     }
     (file := folder / "kubeconfig").write_text(json.dumps(config))
-    with mock.patch("kschedx.input.live.access.ClusterAccess.connect", return_value=server):
-        return _verdict(command, change, folder, "--kubeconfig", str(file))
+    with (
+        mock.patch("kschedx.input.live.access.ClusterAccess.connect", return_value=server),
+        mock.patch("kschedx.input.live.retries._delay", return_value=0),
+    ):
+        yield "--kubeconfig", str(file)
+
+
+def verdict_of_server(command, change, folder, failing=None, status=403):
+    """Return the verdict on a live cluster, whose list of the kind `failing` gets this status."""
+    with live_cluster(change.objects, folder, failing, status) as source:
+        return _verdict(command, change, folder, *source)
+
+
+def answer_of_server(command, change, folder, failing=None, status=403):
+    """Return the exit code and the output, where `verdict_of_server` returns the verdict."""
+    arguments, script = _question(command, change, folder)
+    with live_cluster(change.objects, folder, failing, status) as source:
+        stdin = io.TextIOWrapper(io.BytesIO((script or "").encode()))
+        with mock.patch("sys.stdin", stdin):
+            return ask(*arguments, *source, *(["-"] if script else []))
 
 
 def verdict_of_file(command, change, folder, without):

@@ -1,16 +1,25 @@
-"""A kind that was not read never turns a harmful change into an OK."""
+"""A kind that was not read never turns a harmful change into an OK, or into exit code 0."""
 
 from functools import cache
+from itertools import cycle, islice
 
 import pytest
 
 from kschedx.model.snapshot import kinds
+from tests.input.live.listing_server import NO_LIST, TIMEOUT
 from tests.questions import check_without_fixes
-from tests.unread.asking import commands_for, kind_of, verdict_of_file, verdict_of_server
+from tests.unread.asking import (
+    answer_of_server,
+    commands_for,
+    kind_of,
+    verdict_of_file,
+    verdict_of_server,
+)
 from tests.unread.changes import CHANGES, HARMLESS
 
 LISTED = {kind.name: kind for kind in kinds.ALL if kind.is_read_from_cluster}
 NO_HARM = ("ok", "not-checked", "error")
+FAILURES = (429, 503, TIMEOUT, NO_LIST)
 
 
 @pytest.fixture(scope="module")
@@ -37,7 +46,7 @@ def test_every_listed_kind_is_in_the_cluster_of_a_harmful_change(harmful):
 
 
 @pytest.mark.law
-@pytest.mark.parametrize("how", [403, 503, "file"])
+@pytest.mark.parametrize("how", [403, "file"])
 @pytest.mark.parametrize("kind_name", LISTED)
 def test_no_harmful_change_is_ok_without_a_kind(kind_name, how, harmful, tmp_path):
     kind = LISTED[kind_name]
@@ -48,6 +57,21 @@ def test_no_harmful_change_is_ok_without_a_kind(kind_name, how, harmful, tmp_pat
         return verdict_of_server(command, CHANGES[name], tmp_path, kind, how)
 
     assert [case for case in harmful(kind) if verdict(*case) == "ok"] == []
+
+
+@pytest.mark.law
+@pytest.mark.parametrize("kind_name", LISTED)
+def test_no_harmful_change_exits_with_0_after_a_failed_list(kind_name, harmful, tmp_path):
+    """The reader records all failures alike, so they take turns. Each kind gets each of them."""
+    kind = LISTED[kind_name]
+    cases = list(harmful(kind))
+    turns = zip(cycle(cases), cycle(FAILURES))
+
+    for (name, command), failure in islice(turns, max(len(cases), len(FAILURES))):
+        code, out, err = answer_of_server(command, CHANGES[name], tmp_path, kind, failure)
+
+        assert code in (1, 3), (name, command, out)
+        assert "right to list" not in out + err
 
 
 @pytest.mark.parametrize(
@@ -68,4 +92,6 @@ def test_a_harmless_change_is_ok_without_the_kinds_that_cannot_matter(name, tmp_
 
     for command in commands_for(change):
         for kind in (None, *map(LISTED.__getitem__, needless.split())):
-            assert verdict_of_server(command, change, tmp_path, kind) == "ok", (command, kind)
+            for status in (403, 503):
+                verdict = verdict_of_server(command, change, tmp_path, kind, status)
+                assert verdict == "ok", (command, kind, status)

@@ -424,6 +424,9 @@ def find_object_by_name(
         return _only_match(matches, "ambiguous-workload", f"{noun}s")
     similar = [full_name(item) for item in _find_similar_objects(name, items, namespace)]
     place = f"{namespace}/" if namespace is not None else ""
+    if failure := snapshot.failed_reads.get(kind.name):
+        problem = f"{noun} {place}{name} is not known: {failure}"
+        raise KschedxError("read-failed", problem, hint="try again later")
     if kind.name in snapshot.unreadable_kinds:
         problem = (
             f"{noun} {place}{name} is not known: listing {kind.plural} has failed or is forbidden"

@@ -34,6 +34,8 @@ def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
 
     # `unreadable_kinds` has the kinds that the cluster was asked for in vain. Saving them would
     # fail too.
+    if not snapshot.failed_reads.keys().isdisjoint(kinds):
+        return (Row(Label.CHECK, "ask again later, since the server failed to list the objects"),)
     if forbidden := sorted(snapshot.unreadable_kinds.intersection(kinds)):
         text = f"ask for the right to list {join_few_names(forbidden)} objects, if you lack it"
         return (Row(Label.CHECK, text),)

@@ -52,6 +52,7 @@ from kschedx.cli.agents.mcp_parameters import (
     WithObjects,
     WithoutObjects,
 )
+from kschedx.cli.agents.mcp_reads import require_reads_for_tool
 from kschedx.cli.agents.mcp_server import INSTRUCTIONS, UNTRUSTED_DATA_WARNING, StrictServer
 from kschedx.cli.arguments.workload_edits import WorkloadEdits
 from kschedx.cli.commands.simulate_drain import resolve_node_names
@@ -485,6 +486,7 @@ class Tools:
                     if scope is None:
                         require_nodes(snapshot, self._cluster.sources)
                     report = add_cluster_options(ask(snapshot, setup), self._cluster.sources)
+                    require_reads_for_tool(snapshot, report)
                     self._cache_report(key, report)
                 if proof is None:
                     return render_brief(report, self._cluster.source, what_if_note)
@@ -533,12 +535,13 @@ class Tools:
             self._cluster.is_live and time.monotonic() - self._read_at < _MAX_SNAPSHOT_AGE_SECONDS
         )
         # A user who may not list all pods gets a snapshot of one namespace, and this question may
-        # be about another namespace.
-        if self._last_read is not None and self._last_read[0].only_namespace is not None:
+        # be about another namespace. And a read that has failed may succeed now.
+        last = self._last_read and self._last_read[0]
+        if last and (last.only_namespace is not None or last.failed_reads):
             is_fresh = False
         if self._last_read is None or (self._cluster.may_have_changed and not is_fresh):
             # Drop the old snapshot first, so that its memory is free for the new one.
-            self._last_read = None
+            self._last_read = last = None
             self._raw = []
             namespace, target = scope
             snapshot, setup = self._cluster.read(

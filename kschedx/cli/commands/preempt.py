@@ -86,6 +86,7 @@ def preempt(
     # These imports are slow, and --help and usage errors do not need them.
     from kschedx.answers.preemption.preempt import PreemptQuestion
     from kschedx.answers.preemption.preempt import preempt as build_report
+    from kschedx.answers.question.failed_reads import require_reads_for_all_clear
     from kschedx.base.record import replace
     from kschedx.output.render.text.preempt import render_preempt
     from kschedx.output.reports.cards.preempt import preempt_card
@@ -106,11 +107,13 @@ def preempt(
         # The fix with this number may be one that only the longer search of --all-fixes finds.
         if fix is not None and not all_fixes and report.fixes and fix > len(report.fixes.items):
             report = build_report(snapshot, replace(question, all_fixes=True), setup)
+    # `winners` are the nodes that the pod would get without preemption.
+    lacks_room = report.has_pending_pod and (not report.winners or report.may_lack_blocking_pods)
+    if exit_code and not lacks_room:
+        require_reads_for_all_clear(snapshot)
     report = add_cluster_options(report, sources)
     if fix is not None:
         write_fix(report, fix, output, repeatable_arguments())
     else:
         writer.write(report, render_preempt)
-    # `winners` are the nodes that the pod would get without preemption.
-    lacks_room = report.has_pending_pod and (not report.winners or report.may_lack_blocking_pods)
     return EXIT_FINDING if exit_code and lacks_room else 0

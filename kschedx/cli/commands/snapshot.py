@@ -93,10 +93,12 @@ def snapshot(
         events=EventsToRead.ALL,
         with_reactions=False,
     )
+    from kschedx.answers.question.failed_reads import require_reads_for_any_question
     from kschedx.answers.take_snapshot import take_snapshot
     from kschedx.input.files.save import write_snapshot_file
     from kschedx.output.render.text.snapshot import render_snapshot
 
+    require_reads_for_any_question(cluster)
     progress_label = "redacting" if redact else "saving"
     with progress_bar(sys.stderr, progress_label, quiet=display.quiet) as on_progress:
         taken = take_snapshot(

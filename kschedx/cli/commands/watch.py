@@ -110,12 +110,14 @@ class _Watcher:
         `quiet` hides the progress bar. Raises KschedxError if the cluster cannot be read.
         """
         from kschedx.answers.pending.watch import watch as build_report
+        from kschedx.answers.question.failed_reads import require_reads_of_workloads
         from kschedx.cli.processes import map_in_processes
         from kschedx.output.reports.watch import WatchReport
 
         if self._report is None or self._cluster.may_have_changed:
             now = datetime.now(UTC)  # noqa: TID251 - this layer may ask the clock
             snapshot, setup = self._cluster.read(events=EventsToRead.ASKED)
+            require_reads_of_workloads(snapshot)
             with progress_bar(sys.stderr, "explaining", quiet=quiet):
                 report = build_report(snapshot, setup, self._namespace, now, map_in_processes)
             for line in report.changes_since(self._report or WatchReport()):

@@ -133,6 +133,7 @@ def why(
     )
     from kschedx.answers.pending.why import WhyQuestion
     from kschedx.answers.pending.why import why as build_report
+    from kschedx.answers.question.failed_reads import require_reads_for_all_clear
     from kschedx.answers.question.targets import may_name_volcano_group
     from kschedx.base.record import replace
     from kschedx.cli.processes import map_in_processes
@@ -172,6 +173,8 @@ def why(
         # The fix with this number may be one that only the longer search of --all-fixes finds.
         if fix is not None and not all_fixes and not _has_fix(report, fix):
             report = ask(replace(question, all_fixes=True))
+    if exit_code and not report.finding:
+        require_reads_for_all_clear(snapshot)
     report = add_cluster_options(report, sources)
     if fix is not None:
         write_fix(report, fix, output, repeatable_arguments())

@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from kschedx.output.render.text.page import Style
     from kschedx.output.reports.cards.card import Card
     from kschedx.output.reports.settled import OnSettled, Settled
+    from kschedx.output.reports.simulation import SimulationReport
+    from kschedx.output.reports.upgrade import RolloutList
 
 Report = TypeVar("Report")
 
@@ -71,7 +73,8 @@ class AnswerWriter:
         """Return the callback that prints the settled part of an unfinished report.
 
         Use it only within `show_progress`. `fix` is the value of --fix. The callback does nothing
-        with that option, for other formats than text, or if stdout is not a terminal.
+        with that option, for other formats than text, or if stdout is not a terminal. Nor does it
+        after a failed read, which may yet turn the answer into an error.
         """
         from kschedx.output.render.text.card import render_beginning
         from kschedx.output.reports.printable import printable_report
@@ -86,7 +89,14 @@ class AnswerWriter:
             self._start_bar("simulating" if settled is Settled.VERDICT else "searching for fixes")
 
         shows_card = self._output is PageFormat.TEXT and fix is None
-        return write if shows_card and sys.stdout.isatty() else ignore_unfinished
+        is_early = shows_card and not self._snapshot.failed_reads and sys.stdout.isatty()
+        return write if is_early else ignore_unfinished
+
+    def require_reads(self, report: SimulationReport | RolloutList) -> None:
+        """Raise KschedxError if the report on a change may rest on a read that has failed."""
+        from kschedx.answers.question.failed_reads import require_reads_for_report
+
+        require_reads_for_report(self._snapshot, report)
 
     def write(
         self, report: Report, as_text: Callable[[Report, Style], str], target: str = ""

@@ -112,7 +112,7 @@ LIST_TRUNCATED: Final = f"read only the first {MAX_SELECTED_ITEMS:,}"
 _LIST_FAILURE_CODES: Final = ("api-failed", "api-busy", "api-timeout", "api-unusable")
 """Codes of the errors that only leave one kind unread, unless it is pods or nodes."""
 
-DISCOVERY: Final = "API discovery"
+DISCOVERY: Final = "APIGroup"
 """The key in `Lister.failed_reads` for the list of the kinds that the server has."""
 
 _METADATA_ONLY: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"

@@ -173,7 +173,8 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
         snapshot, lister, subjects, target, max_requests, everything=scope.everything
     )
     if find_kind(kind_word) is BY_TYPE[CronJob] and not snapshot.was_read(CronJob):
-        note = f"CronJobs could not be listed, so only their Jobs are known; {RIGHTS_HINT}"
+        hint = "try again later" if CronJob.kind_name in lister.failed_reads else RIGHTS_HINT
+        note = f"CronJobs could not be listed, so only their Jobs are known; {hint}"
         snapshot = replace(snapshot, notes=(*snapshot.notes, note))
     snapshot = with_relevant_events(snapshot)
     if not scope.target:
@@ -274,11 +275,13 @@ def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:
         return snapshot
     namespace = snapshot.only_namespace or _covering_namespace(namespaces)
     result = lister.select(_EVENT_KIND, namespace, f"reason={FAILED_CREATE}")
-    notes = snapshot.notes
     if result.objects is None:
-        notes = (*notes, f"{result.failure_reason}: events")
-    events = (result.objects or {}).values()
-    return with_relevant_events(replace(snapshot, notes=notes).with_objects(events))
+        return replace(
+            snapshot,
+            unreadable_kinds=snapshot.unreadable_kinds | {Event.kind_name},
+            notes=(*snapshot.notes, f"{result.failure_reason}: events"),
+        )
+    return with_relevant_events(snapshot.with_objects(result.objects.values()))
 
 
 def _find_subjects(

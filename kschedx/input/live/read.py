@@ -79,8 +79,9 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
 ) -> Snapshot:
     """Read every object that affects scheduling, without applying kschedx's defaults.
 
-    Kinds that cannot be read are listed in `Snapshot.unreadable_kinds`. Raises KschedxError if the
-    server cannot be used, or if a kind in `essential` cannot be read.
+    Kinds that cannot be read are listed in `Snapshot.unreadable_kinds`, and in `failed_reads` too
+    if the reason is a passing one. Raises KschedxError if the server cannot be used, or if a kind
+    in `essential` cannot be read.
 
     RBAC may forbid listing pods or nodes cluster-wide. In that case, each forbidden kind is read
     only in `namespaces`, or in `default_namespace` if those turn out to be the names of kinds.
@@ -135,7 +136,8 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
         snapshot = with_creation_failures(snapshot, lister)
     else:
         snapshot = with_events_and_owners(snapshot, lister, events)
-    return replace(_with_gitops_applications(snapshot, lister), is_from_api_server=True)
+    snapshot = _with_gitops_applications(snapshot, lister)
+    return replace(snapshot, is_from_api_server=True, failed_reads=lister.failed_reads)
 
 
 def _kinds_to_skip(lister: Lister, *, with_events: bool, with_operators: bool) -> list[kinds.Kind]:

@@ -8,11 +8,22 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 from urllib.parse import parse_qsl, unquote
 
-from kschedx.input.live.client import HttpResponse
+from kschedx.base.errors import KschedxError
+from kschedx.input.live.client import HttpResponse, NoAnswerError
 from kschedx.model.snapshot.kinds import kind_of
 
 Raw = dict[str, Any]
 LIST = re.compile(r"/apis?/(?:([^/]+)/)?v\w+/(?:namespaces/([^/]+)/)?(\w+)")
+TIMEOUT = "timeout"
+NO_LIST = "no list"
+
+
+def failed_response(failure: int | str) -> HttpResponse:
+    if failure == TIMEOUT:
+        raise NoAnswerError(KschedxError("api-timeout", "no answer in time"), timed_out=True)
+    if failure == NO_LIST:
+        return HttpResponse(200, {}, b'{"status": "ok"}')
+    return HttpResponse(int(failure), {"retry-after": "0"}, b"{}")
 
 
 def plural_of(item: Raw) -> str:
@@ -40,11 +51,12 @@ class ListingServer:
         forbidden: Collection[str] = (),
         *,
         aggregated: bool = True,
-        failures: Mapping[tuple[str, str], int] | None = None,
+        failures: Mapping[tuple[str, str], int | str] | None = None,
     ) -> None:
         """`forbidden` has plurals. Without `aggregated`, discovery names only the groups.
 
-        `failures` has the status of each list that fails, by its group and plural.
+        `failures` has the status of each list that fails, by its group and plural. In place of a
+        status, it can have TIMEOUT or NO_LIST.
         """
         self._failures = failures or {}
         self._items, self._forbidden, self._aggregated = items, forbidden, aggregated
@@ -59,8 +71,8 @@ class ListingServer:
         (group, namespace, plural), stated = found.groups(""), dict(parse_qsl(query))
         if plural in self._forbidden:
             return HttpResponse(403, {}, b"{}")
-        if status := self._failures.get((group, plural)):
-            return HttpResponse(status, {"retry-after": "0"}, b"{}")
+        if failure := self._failures.get((group, plural)):
+            return failed_response(failure)
         items = [
             item
             for item in self._items

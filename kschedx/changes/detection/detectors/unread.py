@@ -23,6 +23,7 @@ from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_r
 from kschedx.changes.verdicts.origin import ABOUT_UNREAD, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
+from kschedx.model.api.event import Event
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import RESOURCE_CLAIM
@@ -31,7 +32,11 @@ from kschedx.model.api.policy import LimitRange, PodDisruptionBudget, ResourceQu
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.selectors import may_match
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
+from kschedx.model.api.webhooks import (
+    MutatingWebhookConfiguration,
+    ValidatingAdmissionPolicy,
+    ValidatingWebhookConfiguration,
+)
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Scalable, Workload
@@ -47,6 +52,7 @@ from kschedx.model.cluster.workloads.ownership import (
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.admission.pod_security import traits_of
 from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import (
     BY_NAME,
     BY_TYPE,
@@ -60,6 +66,8 @@ from kschedx.rows.row import Row
 
 _REFUSES_PODS: Final = "a {kind} may refuse the pods of {name}"
 _GOES_ALONG: Final = "a {kind} may be deleted with {name}"
+_POLICIES_SINCE_MINOR: Final = 30
+"""The release since which every API server has ValidatingAdmissionPolicies."""
 
 
 class _Need(NamedTuple):
@@ -156,9 +164,29 @@ def _needs_of_new_pods(change: ChangeResult) -> Iterator[_Need]:
             yield _Need(name, kind, _REFUSES_PODS, if_unreadable=False, is_about_outcome=True)
         for kind in (ValidatingWebhookConfiguration, MutatingWebhookConfiguration):
             yield _Need(name, kind, _REFUSES_PODS, if_absent=False, is_about_outcome=True)
+        if change.control_plane.server.is_at_least(_POLICIES_SINCE_MINOR):
+            yield _Need(
+                name,
+                ValidatingAdmissionPolicy,
+                _REFUSES_PODS,
+                if_absent=False,
+                is_about_outcome=True,
+            )
+        if _lacks_pods_silently(target, change.before):
+            effect = "an {kind} may show that the pods of {name} are refused"
+            yield _Need(name, Event, effect, if_absent=False, is_about_outcome=True)
         if target.template.spec.resource_claims:
             effect = "a {kind} may hold the devices that {name} needs"
             yield _Need(name, RESOURCE_CLAIM.value, effect, if_absent=False, is_about_outcome=True)
+
+
+def _lacks_pods_silently(target: Target, cluster: Snapshot) -> bool:
+    """Return whether a workload already lacks pods, and only unread Events could say why."""
+    as_read = cluster.before_changes or cluster
+    if Event.kind_name not in as_read.unreadable_kinds:
+        return False
+    silent = (item for item in workloads_lacking_pods(as_read) if not item.reports_refused_pods)
+    return target.shown_name in map(ObjectName.of, silent)
 
 
 def _kinds_that_limit_what_is_new(target: Target, change: ChangeResult) -> Iterator[type[Object]]:
