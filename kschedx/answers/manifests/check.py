@@ -18,6 +18,7 @@ from kschedx.answers.manifests.check_result import (
     check_report,
     worst_outcome,
 )
+from kschedx.answers.question.failed_reads import require_reads_for_findings
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.needed_configs import needs_of_apply, simulate_with_needed_configs
 from kschedx.answers.question.setup import Setup, control_plane_of
@@ -207,6 +208,7 @@ def _collect_findings(
     find_in = partial(find, control_plane, options, with_fixes=with_fixes)
     plan = plan_apply(change, snapshot, control_plane.server)
     findings, applied = find_in(plan)
+    require_reads_for_findings(snapshot, findings)
     # A finding about the input itself is always reported, even if the base has it too.
     about_input = [finding for finding in findings if finding.is_about_unchecked_input]
     findings = [finding for finding in findings if not finding.is_about_unchecked_input]
