@@ -455,3 +455,29 @@ def test_a_rollout_that_runs_anyway_is_no_effect_of_an_unrelated_command(answer)
     cluster[-1]["spec"]["nodeName"] = "n2"  # the new pod is starting
 
     assert answer(cluster, "dump", *kubectl("label node n0 team=shop"))["effects"] == []
+
+
+def without_history(kind):
+    """A stuck workload that keeps no revision but those with pods."""
+    cluster = stuck_cluster(kind, template("2", "web:2"))
+    for item in cluster:
+        if item["kind"] == kind:
+            item["spec"]["revisionHistoryLimit"] = 0
+    return cluster
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "DaemonSet"])
+def test_a_revision_with_pods_outlasts_the_history_limit(kind, answer):
+    report = answer(without_history(kind), "dump", *kubectl(f"rollout undo {kind}/web"))
+
+    assert verdict(report) == "ok"
+
+
+def test_a_revision_may_be_deleted_once_its_pods_are_replaced(answer):
+    lines = "set resources deploy/web --requests=cpu=1m", "rollout status deploy/web"
+    lines += ("rollout undo deploy/web --to-revision=1",)
+    script = "".join(f"kubectl {line} -n shop\n" for line in lines)
+
+    report = answer(without_history("Deployment"), "dump", *SCRIPT, script=script)
+
+    assert "may have deleted revision 1" in report["message"]

@@ -442,7 +442,10 @@ def undo(call: KubectlCall) -> ParsedEdit:
             )
         limit = value_at(document, "spec.revisionHistoryLimit")
         newer_revisions = sum(other > number for other in templates)
-        if isinstance(limit, int) and newer_revisions > limit:
+        is_expired = isinstance(limit, int) and newer_revisions > limit
+        if is_expired and not server.revisions.is_in_use(
+            workload, templates[number], server.snapshot
+        ):
             raise UndecidedError(
                 f"{ObjectName.of(item)} may not roll back: "
                 f"its revisionHistoryLimit of {limit} may have deleted revision {number}",

@@ -16,7 +16,9 @@ from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION, Workload
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.revisions import (
+    is_of_revision,
     revision_number,
     revisions_of,
     template_of_revision,
@@ -97,6 +99,18 @@ class Revisions:
             }
             templates[number] = version.template
         return templates
+
+    def is_in_use(self, item: Workload, template: Value, now: Snapshot) -> bool:
+        """Return whether a template of `templates_by_revision` is of a revision with pods `now`.
+
+        No controller deletes such a revision, whatever the workload's revisionHistoryLimit is.
+        """
+        pods = [pod for pod in pods_of(now, item) if not pod.terminating]
+        return any(
+            self._template_of(revision) == template
+            and any(is_of_revision(pod, revision) for pod in pods)
+            for revision in self._stored_revisions(item)
+        )
 
     def _original(self, item: Workload) -> Workload | None:
         return self._first.get(type(item), key_of(item))
