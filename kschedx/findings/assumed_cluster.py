@@ -36,6 +36,7 @@ from kschedx.model.api.selectors import (
     parse_label_selector,
 )
 from kschedx.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec, StorageClass
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE, RequiredNodeAffinity
 from kschedx.model.cluster.storage.claims import named_claims
@@ -195,9 +196,12 @@ def with_base_installed(
         sources={**applied.after.sources, **claim_sources},
     )
 
-    # A Job with a short ttlSecondsAfterFinished is gone before the next change is applied.
+    # A Job with a short ttlSecondsAfterFinished is gone before the next change is applied. So is
+    # the run of a CronJob, which would otherwise pass for the next run, with a pod that has room.
     finished_jobs = [
-        target.item for target in plan.targets if is_soon_deleted(target.shown_name, base)
+        target.item
+        for target in plan.targets
+        if target.shown_name.kind == CronJob.kind_name or is_soon_deleted(target.shown_name, base)
     ]
     after = without_pods_of(finished_jobs, after)
     for job in finished_jobs:
