@@ -10,19 +10,32 @@ change fast, an unchanged build is run only if its files contain the right words
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from posixpath import basename
 from typing import Final
 
-from kschedx.base.record import Record, cached_property
-from kschedx.input.files.manifests import Manifests
-from kschedx.input.repository.builds import Build, Item, Name
-from kschedx.input.repository.clusters import ClusterBuilds
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.input.files.manifest_builder import SkippedInput
+from kschedx.input.files.manifests import Manifests, find_read_error, mentions_kind_with_pods
+from kschedx.input.files.sources import Document
+from kschedx.input.files.stricter_policies import tightened_namespaces
+from kschedx.input.repository.builds import Build, Item, Name, PlainFiles, is_namespaced
+from kschedx.input.repository.clusters import ClusterBuilds, shown_name
+from kschedx.input.repository.problems import ExcludedError, OutOfReachError
 from kschedx.input.repository.rendering import Renderer
+from kschedx.input.repository.repository import Repository
+from kschedx.input.repository.roots import FILE
+from kschedx.input.repository.tree import ROOT
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.ecosystem.custom_resources import makes_pods
 from kschedx.model.snapshot.admission.requirements import requirements_of
+from kschedx.model.snapshot.kinds import ROLLED_OUT
+from kschedx.model.snapshot.snapshot import Source
 
 _POLICY_WORDS: Final = {
     "LimitRange": "LimitRange",
@@ -30,8 +43,13 @@ _POLICY_WORDS: Final = {
     "Namespace": "pod-security.kubernetes.io/enforce",
 }
 """The kinds that restrict all pods of a namespace, each with a word that such a manifest has."""
-_RESTRICTED_KINDS: Final = ("DaemonSet", "Deployment", "PersistentVolumeClaim", "StatefulSet")
-"""The kinds that consume a quota, and that a changed policy may refuse."""
+_USERS_OF_QUOTA: Final = frozenset(
+    kind.kind_name
+    for kind in (*ROLLED_OUT, ReplicaSet, ReplicationController, PersistentVolumeClaim)
+)
+"""The kinds that use up a part of a quota for as long as they exist."""
+_LIMITING_KINDS: Final = ("LimitRange", "ResourceQuota")
+_CORRECT_ERROR: Final = "correct that error"
 
 
 class UnchangedBuilds(Record, dict=True):
@@ -49,10 +67,10 @@ class UnchangedBuilds(Record, dict=True):
         """Return the unchanged objects that the change may depend on, each after its build."""
         relevant: list[tuple[Build, Item]] = []
         for kind, word in _POLICY_WORDS.items():
-            relevant += self._find_objects([kind], self._affected_namespaces, word)
+            relevant += self._find_objects(_is_of_kind(kind), self._affected_namespaces, word)
         for name in self._missing_references:
             for build, item in self._find_objects(
-                [name.kind], [name.namespace], name.kind, name.name
+                _is_of_kind(name.kind), [name.namespace], name.kind, name.name
             ):
                 if item.name.name == name.name:
                     relevant.append((build, item))
@@ -63,30 +81,100 @@ class UnchangedBuilds(Record, dict=True):
         }
         restricted_namespaces.update(self._namespaces_of_changed_policies())
         if restricted_namespaces:
-            relevant += self._find_objects(_RESTRICTED_KINDS, restricted_namespaces)
+            relevant += self._find_objects(_is_of_kind(*_USERS_OF_QUOTA), restricted_namespaces)
+        relevant += self._find_objects(_makes_other_pods, self._tightened_namespaces)
         in_change = self.new.documents.keys() | self.base.documents.keys()
         return [(build, item) for build, item in relevant if self._key_of(item) not in in_change]
 
+    def unread_parts(self, repository: Repository) -> Iterator[SkippedInput]:
+        """Yield the unchanged files and builds that cannot be read, and may decide the change.
+
+        Such a part may have pods in a namespace whose policy the change makes stricter, or a policy
+        for the pods that the change has.
+        """
+        tightened = self._tightened_namespaces
+        with_pods = self._namespaces_with_pods
+        with_limits = [
+            build
+            for build in self._builds_for(with_pods)
+            if any(map(build.has_word, _LIMITING_KINDS))
+        ]
+        failures_by_content = {
+            "pods that the change restricts": self._failures(
+                self._builds_for(tightened), tightened, mentions_kind_with_pods
+            ),
+            "limits for the pods of the change": self._failures(
+                with_limits, with_pods, _names_limits
+            ),
+        }
+        reported = {skipped.name for skipped in self.new.skipped_inputs}
+        reported.update(failure.folder for failure in self.new.unrendered)
+        for content, failures in failures_by_content.items():
+            for name, source, error in failures:
+                shown = shown_name(repository, name)
+                if shown.name in reported or repository.is_excluded(source.file):
+                    continue
+                reported.add(shown.name)
+                place = replace(source, file=repository.display_path(source.file or ROOT))
+                why = f"it may have {content}, but cannot be read: {error}"
+                remedy = error.remedy if isinstance(error, OutOfReachError) else _CORRECT_ERROR
+                yield SkippedInput(*shown, place, why, remedy)
+
+    def _failures(
+        self,
+        builds: Sequence[Build],
+        namespaces: Collection[str],
+        may_matter: Callable[[bytes], bool],
+    ) -> Iterator[tuple[Name, Source, Exception]]:
+        """Yield the name, place and error of each of `builds` that fails, and of each plain file.
+
+        The files are those of `builds` and of the touched builds whose text `may_matter` accepts,
+        and that may be for one of `namespaces`.
+        """
+        if not namespaces:
+            return
+        for build, output in zip(builds, self.renderer.outputs(builds), strict=True):
+            if output.error is not None and not isinstance(output.error, ExcludedError):
+                yield build.name, build.source, output.error
+        touched = (
+            part.rendered_root.new.builds.get(part.build_name) for part in self.cluster.parts
+        )
+        for build in (*builds, *touched):
+            # Such a build leaves out the files that it cannot read.
+            if not (isinstance(build, PlainFiles) and build.is_as_written):
+                continue
+            for path, file in build.files.items():
+                names_namespace = any(name.encode() in file.content for name in namespaces)
+                has_default = b"namespace" not in file.content
+                is_for_namespace = names_namespace or (
+                    has_default and self.renderer.tools.namespace in namespaces
+                )
+                if not (is_for_namespace and may_matter(file.content)):
+                    continue
+                if error := find_read_error(Document(basename(path), file.content)):
+                    yield Name(FILE, "", path), Source(path, 1, 1), error
+
     def _find_objects(
-        self, kinds: Collection[str], namespaces: Collection[str], *words: str
+        self, is_wanted: Callable[[Item], bool], namespaces: Collection[str], *words: str
     ) -> Iterator[tuple[Build, Item]]:
-        """Yield the objects of `kinds` in `namespaces`, each after its build.
+        """Yield the objects in `namespaces` that `is_wanted` accepts, each after its build.
 
         Only the unchanged builds whose files contain all `words` are run.
         """
+        builds = self._builds_for(namespaces, *words)
+        for build, output in zip(builds, self.renderer.outputs(builds), strict=True):
+            for item in output.items:
+                if is_wanted(item) and item.is_checkable and self._namespace_of(item) in namespaces:
+                    yield build, item
+
+    def _builds_for(self, namespaces: Collection[str], *words: str) -> list[Build]:
+        """Return the unchanged builds that have all `words`, and may deploy to `namespaces`."""
         with_words = [build for build in self._unchanged_builds if all(map(build.has_word, words))]
         builds = []
         for build in with_words:
             if any(self._may_deploy_to(build, namespace) for namespace in namespaces):
                 builds.append(build)
-        for build, output in zip(builds, self.renderer.outputs(builds), strict=True):
-            for item in output.items:
-                if (
-                    item.name.kind in kinds
-                    and item.is_checkable
-                    and self._namespace_of(item) in namespaces
-                ):
-                    yield build, item
+        return builds
 
     def _may_deploy_to(self, build: Build, namespace: str) -> bool:
         """Return whether `namespace` is the build's default, or occurs in its settings or files."""
@@ -119,8 +207,17 @@ class UnchangedBuilds(Record, dict=True):
     @cached_property
     def _affected_namespaces(self) -> set[str]:
         """The namespaces in which the change has pods, workloads or policies."""
-        workloads = (item for item in self.new.items if isinstance(item, Pod | PodOwner))
-        return {*(item.namespace for item in workloads), *self._namespaces_of_changed_policies()}
+        return {*self._namespaces_with_pods, *self._namespaces_of_changed_policies()}
+
+    @cached_property
+    def _namespaces_with_pods(self) -> set[str]:
+        """The namespaces in which the change has pods or workloads."""
+        return {item.namespace for item in self.new.items if isinstance(item, Pod | PodOwner)}
+
+    @cached_property
+    def _tightened_namespaces(self) -> set[str]:
+        """The namespaces in which the change adds a policy, or may make one stricter."""
+        return tightened_namespaces(self.new, self.base)
 
     @property
     def _missing_references(self) -> set[Name]:
@@ -147,6 +244,26 @@ class UnchangedBuilds(Record, dict=True):
                 # Even an unchanged quota counts, as the other workloads use up a part of it.
                 if kind == "ResourceQuota" or old is None or old.value != manifest.value:
                     yield namespace or name  # a Namespace has only a name
+
+
+def _is_of_kind(*kinds: str) -> Callable[[Item], bool]:
+    return lambda item: item.name.kind in kinds
+
+
+def _makes_other_pods(item: Item) -> bool:
+    """Return whether an object keeps making pods, and is not among the `_USERS_OF_QUOTA`.
+
+    A Job or a bare pod does not count: it has its pods already, and a policy is only for new ones.
+    """
+    if item.name.kind in _USERS_OF_QUOTA or item.is_declaration:
+        return False
+    is_custom = is_namespaced(item) is None
+    is_operated = is_custom and makes_pods(item.group, item.name.kind, item.spec)
+    return item.name.kind == CronJob.kind_name or is_operated
+
+
+def _names_limits(text: bytes) -> bool:
+    return any(kind.encode() in text for kind in _LIMITING_KINDS)
 
 
 def _claim_names_of(item: PodOwner) -> Iterator[str]:
