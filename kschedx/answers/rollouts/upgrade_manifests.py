@@ -293,7 +293,7 @@ def _simulate_plan(
     if selection.edit is not None:
         edited = selection.edit(reported[0])
         sent = send_change(reported[0], edited, cluster, setup.server_release)
-        if sent.writes and not any(invalid_settings(sent.item)):
+        if sent.writes and not any(invalid_settings(sent.item, setup.server_release)):
             # The options mend the manifest.
             others = {owner: refusal for owner, refusal in refusals.items() if owner != chosen[0]}
             options = replace(options, refusals=others)

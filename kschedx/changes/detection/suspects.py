@@ -164,6 +164,8 @@ def fields_for_refusal(refusal: CreationRefusal) -> tuple[SuspectField, ...]:
     """Return the fields that make the API server reject a pod for a reason other than a quota."""
     if isinstance(refusal, ResourceRefusal):
         return tuple(container_resource_fields(refusal.container, refusal.resource, refusal.side))
+    if refusal.pod_field:
+        return (in_pod(*refusal.pod_field),)
     return _FIELDS_BY_REFUSAL_CODE.get(refusal.code, ())
 
 

@@ -37,6 +37,7 @@ from kschedx.model.cluster.admission.named_objects import (
     named_object_exists,
     names_by_refusal_code,
 )
+from kschedx.model.cluster.admission.pod_level_resources import pod_level_problems
 from kschedx.model.cluster.mutations.addition import Addition, additions_of, is_injected
 from kschedx.model.cluster.mutations.injection import container_with_net_admin
 from kschedx.model.cluster.mutations.mutation import containers_of
@@ -98,6 +99,8 @@ class CreationRefusal(NotCreated, kw_only=True):
     """The object or resource at fault. It tells apart two rejections that have the same `code`."""
     is_certain: Hidden[bool] = True
     """False if the rejection is only likely, such as one reported for an earlier pod."""
+    pod_field: Hidden[tuple[str, ...]] = ()
+    """The keys of the field at fault below the pod's spec; empty if the code says which it is."""
     admission_additions: Hidden[tuple[Addition, ...]] = ()
     """The changes by mutating admission, such as an injected sidecar, that are at fault too."""
     injected_container: Hidden[str] = ""
@@ -193,6 +196,11 @@ def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterato
         if range_name and blamed.injected_container:
             blamed = replace(blamed, clause=_describe_default_limit(blamed))
         yield blamed
+    for problem in pod_level_problems(pod, admission.release):
+        path = ("resources", *problem.path)
+        yield CreationRefusal(
+            "pod-invalid", problem.message, object_or_resource=".".join(path), pod_field=path
+        )
     for limit_range in limit_ranges:
         for item in limit_range.spec.limits:
             yield from _limit_range_refusals(

@@ -197,13 +197,13 @@ def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
         return pod
     limits = dict(pod_resources.limits)
     # Huge pages cannot be overcommitted, so the pod's limit defaults to that of its containers.
-    for name, total in _peak_totals(pod, "limits").items():
+    for name, total in peak_totals(pod, "limits").items():
         if name.startswith(HUGEPAGES) and name not in pod_resources.requests:
             limits.setdefault(name, total)
     if not limits and not without_limits:
         return pod
     requests = dict(pod_resources.requests)
-    for name, total in _peak_totals(pod, "requests").items():
+    for name, total in peak_totals(pod, "requests").items():
         if name in (CPU, MEMORY):
             requests.setdefault(name, total)
     for name, limit in limits.items():
@@ -212,7 +212,7 @@ def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
     return pod.with_spec(resources=replace(pod_resources, requests=requests, limits=limits))
 
 
-def _peak_totals(pod: Pod, field: str) -> dict[str, Quantity]:
+def peak_totals(pod: Pod, field: str) -> dict[str, Quantity]:
     """Return the peak total of the containers' requests or limits, for each resource.
 
     Only containers that run at the same time are added up. `field` is "requests" or "limits".

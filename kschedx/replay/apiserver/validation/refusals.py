@@ -30,10 +30,13 @@ from kschedx.model.api.validation import InvalidField, ValidationFault, format_p
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import PodOwner, Scalable, Workload
 from kschedx.model.cluster.admission.pod_creation import invalid_resources
+from kschedx.model.cluster.admission.pod_level_resources import pod_level_problems
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.admission.defaults import pod_defaults
+from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.objects.documents import typed_with_defaults
+from kschedx.replay.apiserver.objects.documents import pod_spec_in, typed_with_defaults
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.claims import refused_in_claim
@@ -54,6 +57,8 @@ from kschedx.replay.apiserver.write import schema_in
 
 _VALIDATES_STATEFUL_SET_TEMPLATES: Final = 34
 """The first minor version of Kubernetes that validates the templates of a StatefulSet."""
+_REFUSES_WINDOWS_RESOURCES: Final = 34
+"""The first minor version that refuses `spec.resources` in a pod for Windows."""
 _MAX_STATEFUL_SET_NAME: Final = 52
 """The longest name that fits, with a hash, into the pod label controller-revision-hash.
 
@@ -196,11 +201,28 @@ def _typed_field_problems(
     if is_refused and isinstance(new, Workload) and proposal.manifest is not None:
         # The workload has to be recreated, and then has only the fields of its manifest.
         new = typed_with_defaults(proposal.manifest, type(new), release)
-    old_problems = set(invalid_settings(old)) if old else set()
-    yield from (problem for problem in invalid_settings(new) if problem not in old_problems)
+    old_problems = set(invalid_settings(old, release)) if old else set()
+    problems = invalid_settings(new, release)
+    yield from (problem for problem in problems if problem not in old_problems)
+    yield from _resources_of_windows_pod(proposal, new, release)
 
 
-def invalid_settings(item: Object) -> Iterator[InvalidField]:
+def _resources_of_windows_pod(
+    proposal: Proposal, item: Object, release: Release
+) -> Iterator[InvalidField]:
+    """Yield a problem if a pod for Windows has `spec.resources`. The typed pod lacks its `os`."""
+    spec = pod_spec_in(proposal.after.document) or {}
+    if spec.get("resources") is None or value_at(spec, "os.name") != "windows":
+        return
+    is_checked = (
+        release.is_at_least(_REFUSES_WINDOWS_RESOURCES) and not BY_TYPE[type(item)].is_custom
+    )
+    if is_checked and release.enabled("PodLevelResources"):
+        why = "a pod for Windows may not have spec.resources"
+        yield InvalidField("", why, fault=ValidationFault.VALUE)
+
+
+def invalid_settings(item: Object, release: Release) -> Iterator[InvalidField]:
     """Yield the invalid values among the fields that kschedx has a type for."""
     budget_spec = item.spec if isinstance(item, PodDisruptionBudget) else None
     if budget_spec and None not in (budget_spec.min_available, budget_spec.max_unavailable):
@@ -213,6 +235,10 @@ def invalid_settings(item: Object) -> Iterator[InvalidField]:
         pod = item if isinstance(item, Pod) else Pod(spec=item.template.spec)
         for refusal in invalid_resources(pod):
             yield InvalidField("", refusal.message, fault=ValidationFault.RESOURCES)
+        if isinstance(item, Pod):  # Unlike a template, a pod is validated with its defaults.
+            pod = pod_defaults(pod, release)
+        for problem in pod_level_problems(pod, release):
+            yield InvalidField("", problem.message, fault=ValidationFault.RESOURCES)
 
 
 def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViolation]:
