@@ -30,8 +30,8 @@ inputs:
     default: ""
   config:
     description: >-
-      The settings file. Take it from the base branch, because a pull request can change its own copy. Without this input,
-      .kschedx.yaml is ignored.
+      The settings file. If it is empty, .kschedx.yaml is read with base-ref, and ignored without it. With base-ref, a milder
+      setting of a pull request counts once it is in the base.
     default: ""
   page:
     description: >-
@@ -39,10 +39,10 @@ inputs:
       empty, no page is attached.
     default: kschedx-check
   fail-on:
-    description: The values of --fail-on, such as unsafe or risk, separated by spaces or line breaks.
+    description: The values of --fail-on, such as warning or risk, separated by spaces or line breaks. If it is empty, the settings decide. By default, errors fail, and so does a change that is Stuck or Unsafe.
     default: ""
   accept:
-    description: The values of --accept, such as outage or removed=Deployment/shop/old, separated by spaces or line breaks.
+    description: The values of --accept, such as data-loss=PersistentVolumeClaim/shop/old or removed=Deployment/shop/old, separated by spaces or line breaks.
     default: ""
   args:
     description: More options for kschedx check, such as --node-loss.
@@ -98,7 +98,11 @@ runs:
         expand "$BASE"
         for old in "${paths[@]}"; do options+=("--base=$old"); done
         if [ -n "$NAMESPACE" ]; then options+=("--namespace=$NAMESPACE"); fi
-        if [ -n "$CONFIG" ]; then options+=("--config=$CONFIG"); else options+=(--no-config); fi
+        if [ -n "$CONFIG" ]; then
+          options+=("--config=$CONFIG")
+        elif [ -z "$BASE_REF" ]; then # only the base shows which settings a pull request has changed
+          options+=(--no-config)
+        fi
         expand "$MANIFESTS"
         check() { kschedx check "${options[@]}" "$@" -- "${paths[@]}"; }
         save() { # a check that cannot run leaves no file

@@ -47,6 +47,8 @@ class CheckSettings(Record):
     """The paths that are not checked."""
     local_sources: tuple[str, ...] = ()
     """The sources of Flux and the URLs that stand for the checkout (--local-source)."""
+    base_severities: Mapping[str, Severity] | None = None
+    """The `severities` at --base-ref, which a change cannot lower; None without a base."""
 
     def excluding(self, patterns: Sequence[str]) -> Self:
         """Return the settings with the paths of --exclude added. Raises UsageError."""
@@ -67,7 +69,11 @@ class CheckSettings(Record):
                 continue
             severity = self.severities.get(finding.rule, default_severity(finding))
             enabled.append(replace(finding, severity=severity))
-        return enabled
+        if self.base_severities is None:
+            return enabled
+        in_base = CheckSettings(self.base_severities).apply_to(enabled)
+        pairs = zip(enabled, in_base, strict=True)
+        return [min(pair, key=lambda finding: finding.sort_key) for pair in pairs]
 
     def with_options(
         self,

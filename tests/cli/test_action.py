@@ -28,7 +28,7 @@ def checkout(tmp_path: Path) -> Path:
     return checkout
 
 
-def test_the_settings_of_the_checkout_are_ignored(checkout: Path) -> None:
+def test_the_settings_of_the_checkout_are_ignored_without_a_base(checkout: Path) -> None:
     assert act(checkout, manifests="fine.yaml\nweb.yaml\n", page="report")[0] == 1
 
     page = (checkout.parent / "kschedx-check.html").read_text()

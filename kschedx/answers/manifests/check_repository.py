@@ -16,11 +16,14 @@ from kschedx.answers.manifests.finding_places import FindingPlaces
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_all, join_names, no_progress
 from kschedx.changes.deploy.manifests.plan import ManifestChange
+from kschedx.changes.verdicts.risk import Verdict
 from kschedx.findings.findings import Finding
+from kschedx.input.files.exclusions import Exclusion
 from kschedx.input.files.manifests import Manifests
 from kschedx.input.files.named_files import unread_named_files
 from kschedx.input.files.unrendered import Unrendered
 from kschedx.input.repository.accounts import list_repository_parts
+from kschedx.input.repository.builds import Name
 from kschedx.input.repository.changed_files import (
     named_files_outside_builds,
     unaccounted_files,
@@ -28,6 +31,7 @@ from kschedx.input.repository.changed_files import (
 )
 from kschedx.input.repository.clusters import ClusterBuilds, clusters_of, variants_of_named_roots
 from kschedx.input.repository.deployment import DeployedParts
+from kschedx.input.repository.excluded_objects import objects_from, objects_in_base
 from kschedx.input.repository.manifest_reader import ManifestReader
 from kschedx.input.repository.origins import FieldTracer
 from kschedx.input.repository.patches import Patcher
@@ -149,6 +153,40 @@ class RenderedRepository:
             manifests = replace(manifests, skipped_inputs=(*manifests.skipped_inputs, *unread))
             manifests = _with_errors(manifests, broken_values)
         return replace(change, manifests=manifests, base=base, prune=prune, is_since_commit=True)
+
+    def why_exclusion_waits(self, exclusion: Exclusion, findings: Sequence[Finding]) -> str:
+        """Return why an exclusion that the change adds does not count yet; empty if it counts.
+
+        The repository was rendered without that exclusion, and `findings` are those of its check.
+        """
+        repository = self.question.repository
+        namespace = self.question.namespace
+        assert repository.base is not None
+
+        def covers(path: str) -> bool:
+            return exclusion.covers(repository.folder / path) and not repository.is_excluded(path)
+
+        if old_path := next(filter(covers, repository.base.paths), None):
+            return f"{repository.display_path(old_path)} is not new"
+        hidden = objects_from(self._all_roots, covers, namespace)
+        if hidden and (deployed := hidden & self._objects_in_base):
+            first = min(deployed)
+            return f"its {first.kind} {first.name} is not new"
+        hidden_names = {(name.kind, name.name) for name in hidden}
+        for finding in findings:
+            place = finding.reported_position
+            is_hidden = (finding.object.kind, finding.object.name) in hidden_names or (
+                place is not None and exclusion.covers(place.file)
+            )
+            if is_hidden and finding.assessment.verdict is Verdict.REFUSED:
+                return f"it would pass the refusal of {finding.object}"
+        return ""
+
+    @cached_property
+    def _objects_in_base(self) -> set[Name]:
+        repository = self.question.repository
+        assert repository.base is not None
+        return objects_in_base(repository, repository.base, self.renderer, self.question.namespace)
 
     def is_undeployed(self, cluster: ClusterBuilds, finding: Finding) -> bool:
         """Return whether a finding is about a part that nothing in the repository deploys."""

@@ -47,7 +47,9 @@ from kschedx.cli.sources.reading import refuse_stdin_twice
 if TYPE_CHECKING:
     from kschedx.answers.manifests.check_result import CheckResult
     from kschedx.findings.findings import Finding
+    from kschedx.findings.own_settings import SettingChange
     from kschedx.findings.settings import CheckSettings
+    from kschedx.input.repository.repository import Base
     from kschedx.output.reports.assumed_cluster import AssumedCluster
     from kschedx.output.reports.check import CheckReport
 
@@ -185,14 +187,15 @@ def check(
         _finding_option(
             "--config",
             metavar="FILE",
-            help="The settings file. Default: .kschedx.yaml, if it exists.",
+            help="The settings file. Default: .kschedx.yaml, if it exists. With --base-ref, a "
+            "milder setting counts once it is in the base.",
         ),
     ] = None,
     no_config: Annotated[
         bool,
         _finding_option(
             "--no-config",
-            help="Ignore .kschedx.yaml, for example because a pull request may have changed it.",
+            help="Ignore .kschedx.yaml.",
         ),
     ] = False,
     allow_empty: Annotated[
@@ -287,21 +290,23 @@ def check(
         raise UsageError("options-contradict", "--nodes can be used only with --no-cluster")
     cluster_files = (*(sources.filenames or ()), *(sources.with_files or ()))
     refuse_stdin_twice([*paths, *(base or ()), *cluster_files])
-    if base and rendering.base_ref is not None:
-        raise UsageError("options-contradict", "--base cannot be used with --base-ref")
-    if rendering.diff and write_baseline is not None:
-        raise UsageError("options-contradict", "--diff cannot be used with --write-baseline")
+    _refuse_contradictions(rendering, base, write_baseline)
     from kschedx.answers.manifests.check_result import check_report
     from kschedx.cli.commands.check_run import CheckRun
-
-    settings = _read_settings(config, ignored=no_config).with_options(
-        severity or (),
-        disable or (),
-        fail_on or (),
-        baseline,
-        node_loss=node_loss,
+    from kschedx.cli.commands.check_settings import (
+        SettingsSource,
+        read_baseline,
+        without_own_leniency,
     )
-    settings = settings.excluding(exclude or ()).accepting(accept or ())
+
+    def with_options(of_file: "CheckSettings") -> "CheckSettings":
+        settings = of_file.with_options(
+            severity or (), disable or (), fail_on or (), baseline, node_loss=node_loss
+        )
+        return settings.excluding(exclude or ()).accepting(accept or ())
+
+    settings_source = SettingsSource(config, no_config, with_options)
+    settings = settings_source.read()
     repeated_options = options_for_other_input(paths, _INPUT_SPECIFIC_OPTIONS)
     run = CheckRun(
         paths,
@@ -310,11 +315,12 @@ def check(
         autoscaler,
         settings,
         # A new baseline must have all findings, including those that the old one accepts.
-        accepted=_read_baseline(settings.baseline) if write_baseline is None else [],
+        accepted=read_baseline(settings.baseline) if write_baseline is None else [],
         invented_node_count=(nodes or _DEFAULT_NODE_COUNT) if no_cluster else 0,
         guesses_nodes=no_cluster and nodes is None,
         namespace=namespace,
         base=base or (),
+        base_revision=_open_base(paths, rendering.base_ref),
         prune=prune,
         server_side=server_side,
         allow_empty=allow_empty,
@@ -324,6 +330,7 @@ def check(
         asking=asking,
     )
     try:
+        run, setting_changes = without_own_leniency(run, settings_source, rendering)
         result, patch = run.answer(rendering)
     except KschedxError as error:
         error.hint = hint_for_check_error(error, base or (), sources.filenames or ())
@@ -331,12 +338,15 @@ def check(
     if write_baseline is not None:
         _write_baseline(result.findings, write_baseline)
         result = result.with_all_accepted()
-    report = check_report(_add_options_to_commands(result, repeated_options), settings)
+    result = _add_notes_on_settings(result, setting_changes)
+    report = check_report(_add_options_to_commands(result, repeated_options), run.settings)
     report = add_cluster_options(report, sources)
     # With --diff, stdout must have only the patch, so that it can be piped to `git apply`.
     with redirect_stdout(sys.stderr if rendering.diff else sys.stdout):
         what_if = what_if_of(run.snapshot)
-        if (text := _render_for_ci(report, output, run.source, what_if)) is not None:
+        if (
+            text := _render_for_ci(report, output, run.source, what_if, setting_changes)
+        ) is not None:
             sys.stdout.write(text)
         else:
             from kschedx.output.render.text.check import render_check
@@ -359,6 +369,15 @@ def check(
     return EXIT_FINDING if report.failed else 0
 
 
+def _refuse_contradictions(
+    rendering: RenderingOptions, base: Sequence[str] | None, write_baseline: str | None
+) -> None:
+    if base and rendering.base_ref is not None:
+        raise UsageError("options-contradict", "--base cannot be used with --base-ref")
+    if rendering.diff and write_baseline is not None:
+        raise UsageError("options-contradict", "--diff cannot be used with --write-baseline")
+
+
 def _add_options_to_commands(result: "CheckResult", options: Sequence[str]) -> "CheckResult":
     """Append the user's options to each suggested command that renders and checks manifests."""
     from kschedx.base.record import replace
@@ -374,41 +393,23 @@ def _add_options_to_commands(result: "CheckResult", options: Sequence[str]) -> "
     return replace(result, findings=tuple(findings))
 
 
-def _read_settings(path: str | None, *, ignored: bool) -> "CheckSettings":
-    """Read the settings file. `path` is the value of --config, and `ignored` is --no-config.
+def _open_base(paths: Sequence[str], ref: str | None) -> "Base | None":
+    if ref is None:
+        return None
+    from kschedx.input.repository.repository import Base
 
-    Return the default settings if there is no file to read.
-    """
+    return Base.around(paths, ref)
+
+
+def _add_notes_on_settings(
+    result: "CheckResult", changes: "Sequence[SettingChange]"
+) -> "CheckResult":
     from kschedx.base.record import replace
-    from kschedx.findings.settings import FILE, CheckSettings, settings_from
-    from kschedx.input.files.settings_file import only_value
-    from kschedx.input.files.sources import load_documents
 
-    if ignored and path is not None:
-        raise UsageError("options-contradict", "--no-config cannot be used with --config")
-    if path is None:
-        if ignored or not Path(FILE).is_file():
-            return CheckSettings()
-        path = FILE
-    settings = settings_from(only_value(load_documents(path)), path)
-    if settings.baseline is None:
-        return settings
-    # A path in the settings file is relative to that file.
-    return replace(settings, baseline=str(Path(path).parent / settings.baseline))
-
-
-def _read_baseline(path: str | None) -> "list[Finding]":
-    from kschedx.findings import baseline
-    from kschedx.input.files.settings_file import read_value
-
-    if path is None:
-        return []
-    try:
-        return baseline.read(read_value(path), path)
-    except KschedxError as error:
-        if error.code == "no-such-file":
-            error.hint = f"--write-baseline {printable(shlex.quote(path))} creates it"
-        raise
+    notes = result.notes
+    for change in changes:
+        notes = notes.with_limit(change.note)
+    return replace(result, notes=notes)
 
 
 def _write_baseline(findings: "Sequence[Finding]", path: str) -> None:
@@ -442,7 +443,11 @@ def _with_repository_paths(report: "CheckReport") -> "CheckReport":
 
 
 def _render_for_ci(
-    report: "CheckReport", output: CheckFormat, source: str, what_if: "AssumedCluster | None"
+    report: "CheckReport",
+    output: CheckFormat,
+    source: str,
+    what_if: "AssumedCluster | None",
+    setting_changes: "Sequence[SettingChange]",
 ) -> str | None:
     """Render the report for a CI server. Return None for the formats that all commands have."""
     from kschedx.output.reports.printable import printable_report
@@ -458,11 +463,13 @@ def _render_for_ci(
         case CheckFormat.JUNIT:
             from kschedx.output.render.junit import render_junit
 
-            return render_junit(printable_report(report), what_if)
+            return render_junit(printable_report(report), what_if, setting_changes)
         case CheckFormat.GITHUB:
             from kschedx.output.render.github import render_github
 
-            return render_github(printable_report(_with_repository_paths(report)), what_if)
+            return render_github(
+                printable_report(_with_repository_paths(report)), what_if, setting_changes
+            )
         case CheckFormat.MARKDOWN:
             from kschedx.output.render.markdown import render_markdown
 

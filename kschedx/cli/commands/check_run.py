@@ -62,7 +62,9 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.validation.api_versions import refusal_if_not_served
 
 if TYPE_CHECKING:
+    from kschedx.answers.manifests.check_repository import RenderedRepository
     from kschedx.answers.manifests.repository_patch import RepositoryPatch
+    from kschedx.input.repository.repository import Base
 
 _MAX_REASONS: Final = 3
 """The most skipped objects or files whose reasons an error message lists."""
@@ -85,6 +87,8 @@ class CheckRun(Record, dict=True):
     namespace: str | None
     base: Sequence[str]
     """The paths given with --base."""
+    base_revision: "Base | None"
+    """The revision of --base-ref."""
     prune: bool | None
     server_side: bool | None
     allow_empty: bool
@@ -114,6 +118,28 @@ class CheckRun(Record, dict=True):
     def _setup(self) -> Setup:
         _, setup = self._cluster
         return setup
+
+    def with_settings(self, settings: CheckSettings, accepted: Sequence[Finding]) -> "CheckRun":
+        """Return the run with other settings. It reads nothing again that may come from a pipe."""
+        run = replace(self, settings=settings, accepted=accepted)
+        read_once = vars(self).keys() & {"_live", "_cluster", "_values_files"}
+        vars(run).update((name, vars(self)[name]) for name in read_once)
+        return run
+
+    def rendered_and_checked(
+        self, rendering: RenderingOptions
+    ) -> "tuple[RenderedRepository, CheckResult]":
+        """Check the input as a repository, and return its rendering with the result."""
+        from kschedx.input.repository.programs import cleanup_on_signals
+
+        files = manifest_documents(
+            self.paths, max_bytes(self.sources), allow_empty=True, is_excluded=self._is_skipped
+        )
+        change = ManifestChange(Manifests(), None, self.prune, self.server_side)
+        with cleanup_on_signals():
+            rendered = self._render(list(files), change, rendering)
+            with self._progress("checking") as on_progress:
+                return rendered, rendered.merge_results(self._check_clusters(rendered, on_progress))
 
     def answer(self, rendering: RenderingOptions) -> "tuple[CheckResult, RepositoryPatch | None]":
         """Return what was found, and the patch with the fixes, which is None without --diff."""
@@ -259,15 +285,39 @@ class CheckRun(Record, dict=True):
 
         `given` holds the options of the change, such as --prune, and the manifests from --base.
         """
+        rendered = self._render(files, given, rendering)
+        if rendering.base_ref is None and not self.allow_empty:
+            self._require_manifests(rendered.manifests)
+        with self._progress("checking") as on_progress:
+            results = self._check_clusters(rendered, on_progress)
+            merged = rendered.merge_results(results)
+            if not rendering.diff:
+                return merged, None
+            from kschedx.answers.manifests.repository_patch import repository_patch
+
+            return merged, repository_patch(rendered, results, partial(self._check, asks=False))
+
+    @cached_property
+    def _values_files(self) -> dict[str, list[Document]]:
+        """The files of --values, by their paths. `_render` fills this."""
+        return {}
+
+    def _render(
+        self, files: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
+    ) -> "RenderedRepository":
         from kschedx.answers.manifests.check_repository import (
             RenderedRepository,
             RepositoryQuestion,
         )
         from kschedx.input.repository.repository import Repository, RepositoryOptions
 
-        values = [document for path in rendering.values or () for document in load_documents(path)]
+        values: list[Document] = []
+        for path in rendering.values or ():
+            if path not in self._values_files:
+                self._values_files[path] = list(load_documents(path))
+            values += self._values_files[path]
         options = RepositoryOptions(
-            rendering.base_ref,
+            self.base_revision,
             rendering.download,
             values,
             rendering.set or (),
@@ -288,25 +338,21 @@ class CheckRun(Record, dict=True):
             stdin_as=self.stdin_as,
         )
         with self._progress("rendering") as on_progress:
-            rendered = RenderedRepository(question, on_progress=on_progress)
-        if rendering.base_ref is None and not self.allow_empty:
-            self._require_manifests(rendered.manifests)
-        with self._progress("checking") as on_progress:
-            results: list[CheckResult] = []
-            for cluster, change in zip(rendered.clusters, rendered.changes, strict=True):
-                on_progress("clusters", len(results), len(rendered.changes))
-                is_undeployed = partial(rendered.is_undeployed, cluster)
-                results.append(
-                    downgrade_uncertain_errors(
-                        self._check(change), self.settings, is_undeployed, UNDEPLOYED_NOTE
-                    )
-                )
-            merged = rendered.merge_results(results)
-            if not rendering.diff:
-                return merged, None
-            from kschedx.answers.manifests.repository_patch import repository_patch
+            return RenderedRepository(question, on_progress=on_progress)
 
-            return merged, repository_patch(rendered, results, partial(self._check, asks=False))
+    def _check_clusters(
+        self, rendered: "RenderedRepository", on_progress: OnProgress
+    ) -> list[CheckResult]:
+        results: list[CheckResult] = []
+        for cluster, change in zip(rendered.clusters, rendered.changes, strict=True):
+            on_progress("clusters", len(results), len(rendered.changes))
+            is_undeployed = partial(rendered.is_undeployed, cluster)
+            results.append(
+                downgrade_uncertain_errors(
+                    self._check(change), self.settings, is_undeployed, UNDEPLOYED_NOTE
+                )
+            )
+        return results
 
     def _check(
         self,

@@ -11,7 +11,7 @@ from __future__ import annotations
 import hashlib
 import os
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -19,6 +19,7 @@ from typing import Final
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.words import printable
+from kschedx.input.files.sources import Document, to_utf_8
 from kschedx.input.repository.masking import safe_message
 from kschedx.input.repository.problems import NotRenderedError, RenderError
 from kschedx.input.repository.programs import ProgramError, find_program, run
@@ -72,6 +73,32 @@ class Commit(ListedTree):
         entries = list(_parse_ls_tree(git(folder, "ls-tree", "-r", "-z", "--full-tree", commit)))
         self._hashes = {path: blob for path, _, blob in entries}
         super().__init__({path: entry for path, entry, _ in entries})
+
+    @property
+    def paths(self) -> Iterable[str]:
+        return self._hashes
+
+    def earlier_version(self, name: str, *, trusts_untracked: bool) -> list[Document] | None:
+        """Return this commit's version of the file that the user calls `name`, if it has one.
+
+        Return None if the file is no part of the change: it is outside the repository, or git does
+        not know it and `trusts_untracked` is set.
+        """
+        # The change may have made any step of the path a link, so the path as written goes first.
+        spellings = Path(os.path.abspath(name)), Path(os.path.realpath(name))  # noqa: PTH100
+        paths = [
+            spelling.relative_to(self._folder).as_posix()
+            for spelling in spellings
+            if spelling.is_relative_to(self._folder)
+        ]
+        if not paths:
+            return None
+        with suppress(NotRenderedError):
+            if file := self.file(paths[0]):
+                return [Document(name, to_utf_8(file.content, name))]
+        if trusts_untracked and not self._ls_files("--", *(f":(literal){path}" for path in paths)):
+            return None
+        return []
 
     def read(self, path: str) -> File:
         if path not in self._files:

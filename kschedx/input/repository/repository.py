@@ -74,10 +74,25 @@ from kschedx.input.repository.tree import (
 from kschedx.model.api.release import Release
 
 
+class Base(Record):
+    """The revision that --base-ref names, and the work tree that is compared with it."""
+
+    ref: str
+    commit: Commit
+    work_tree: Tree
+
+    @classmethod
+    def around(cls, paths: Sequence[str], ref: str) -> Base:
+        """Open `ref` in the repository that has `paths`. Raises KschedxError."""
+        folder = _folder_around(paths)
+        work_tree = WorkTree(folder)
+        return cls(ref, base_commit(folder, ref, work_tree), work_tree)
+
+
 class RepositoryOptions(Record):
     """The options of `check` that concern rendering."""
 
-    base_ref: str | None = None
+    base: Base | None = None
     download: bool = False
     values: Sequence[Document] = ()
     """The files of --values."""
@@ -159,7 +174,7 @@ class Repository:
         self._shows_absolute_paths = all(Path(path).is_absolute() for path in paths)
         self.folder = _folder_around(paths)
         self._is_working_directory = self.folder == Path.cwd()
-        self.tree: Tree = WorkTree(self.folder)
+        self.tree = options.base.work_tree if options.base else WorkTree(self.folder)
         self._folder_paths: dict[str, str | None] = {}
         self.named_paths = set(filter(None, map(self._path_of, paths)))
         """The files and folders of the repository that the user has named."""
@@ -206,9 +221,11 @@ class Repository:
         self._chart_options = ChartOptions(values, options.settings, options.release)
         self._work_tree_builds: dict[Root, list[Build]] = {}
         self._is_changed_by_path: dict[str, bool] = {}
+        self.renderings_by_tree: dict[Tree, list[Rendering]] = {}
+        """For the work tree and the base, the renderings of all roots, once `render` has run."""
         self.base: Commit | None = None
-        if options.base_ref is not None:
-            self.base = base_commit(self.folder, options.base_ref, self.tree)
+        if options.base is not None:
+            self.base = options.base.commit
             self.other_documents = [
                 each for each in self.other_documents if self._has_unread_change(each, self.base)
             ]
@@ -296,7 +313,8 @@ class Repository:
             return common_definition(flux_sources_in(tree).get(name._replace(namespace=""), []))
 
         downloads = Downloads(allowed=self.options.download)
-        branches = cache(lambda: work_tree_branches(self.folder, self.options.base_ref))
+        base_ref = self.options.base.ref if self.options.base else None
+        branches = cache(lambda: work_tree_branches(self.folder, base_ref))
         has_base = self.base is not None
         absent = AbsentFiles(self.tree, self.base)
         tools = BuildTools(
@@ -387,6 +405,10 @@ class Repository:
         results = [result for result, _ in done.values()]
         for root in self._roots_for_left_out_files(results):
             results.append(self._render_root(renderer, root, tree, charts))
+        if tree is self.tree:
+            self.renderings_by_tree[tree] = [result.new for result in results]
+            if self.base is not None:
+                self.renderings_by_tree[self.base] = [each.old for each in results if each.old]
         return sorted(results, key=lambda result: result.root.folder)
 
     def _render_root(

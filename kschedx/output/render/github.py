@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.findings.findings import Finding, Severity
+from kschedx.findings.own_settings import SettingChange
 from kschedx.output.reports.assumed_cluster import AssumedCluster
 from kschedx.output.reports.check import CheckReport
 
@@ -20,13 +21,19 @@ _COMMANDS: Final = {
 }
 
 
-def render_github(report: CheckReport, what_if: AssumedCluster | None = None) -> str:
+def render_github(
+    report: CheckReport,
+    what_if: AssumedCluster | None = None,
+    setting_changes: Sequence[SettingChange] = (),
+) -> str:
     """Render one workflow command for each finding, then a summary as plain log lines.
 
     `what_if` has the changes of the cluster that the report assumes; None for the real cluster.
     """
     marks = () if what_if is None else (what_if.message,)
-    return "".join(f"{line}\n" for line in _lines(report, marks))
+    # A reviewer rarely opens the log, so what the change does to its own check is annotated too.
+    notices = (f"::notice title=settings::{_escape_data(each.note)}" for each in setting_changes)
+    return "".join(f"{line}\n" for line in (*notices, *_lines(report, marks)))
 
 
 def _lines(report: CheckReport, marks: Sequence[str]) -> Iterator[str]:

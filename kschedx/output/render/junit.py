@@ -11,6 +11,7 @@ from xml.etree import ElementTree
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.findings.findings import Finding
+from kschedx.findings.own_settings import SettingChange
 from kschedx.findings.rules import NOT_CHECKED
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
@@ -21,7 +22,11 @@ _INVALID_IN_XML: Final = lazy_compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U0001000
 """Matches a character that XML 1.0 does not allow, not even if it is escaped."""
 
 
-def render_junit(report: CheckReport, what_if: AssumedCluster | None = None) -> str:
+def render_junit(
+    report: CheckReport,
+    what_if: AssumedCluster | None = None,
+    setting_changes: Sequence[SettingChange] = (),
+) -> str:
     """Render one test case per object. Each finding that fails the check is a failure.
 
     The case of an object that was not fully checked is skipped, unless it fails.
@@ -38,6 +43,7 @@ def render_junit(report: CheckReport, what_if: AssumedCluster | None = None) -> 
     cases = [
         _test_case(report, name, places.get(name), findings) for name, findings in by_object.items()
     ]
+    cases += map(_setting_case, setting_changes)
     failures = str(len(report.failing_findings))
     counts = {"tests": str(len(cases)), "failures": failures, "errors": "0"}
     suites = ElementTree.Element("testsuites", {"name": "kschedx check", **counts})
@@ -85,6 +91,15 @@ def _test_case(
         ElementTree.SubElement(case, "skipped", {"message": _xml_safe(reason)})
     if output_lines:
         ElementTree.SubElement(case, "system-out").text = _xml_safe("\n".join(output_lines))
+    return case
+
+
+def _setting_case(change: SettingChange) -> ElementTree.Element:
+    """Build a test case that names a milder setting. It is skipped if that does not count yet."""
+    note = _xml_safe(change.note)
+    case = ElementTree.Element("testcase", {"name": note, "classname": _xml_safe(change.file)})
+    if not change.counts:
+        ElementTree.SubElement(case, "skipped", {"message": note})
     return case
 
 
