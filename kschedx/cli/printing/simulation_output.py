@@ -128,6 +128,7 @@ class SimulationOutput(NamedTuple):
         """
         from kschedx.output.reports.upgrade import RolloutList
 
+        writer.require_reads(report)
         report = add_cluster_options(report, sources)
         if self.fix is not None:
             if isinstance(report, RolloutList):
