@@ -521,7 +521,12 @@ class Tools:
         snapshot = replace(
             snapshot, context_namespace=real.context_namespace, cloud_names=real.cloud_names
         )
-        new_setup = replace(new_setup, autoscaler=setup.autoscaler, read_metrics=setup.read_metrics)
+        new_setup = replace(
+            new_setup,
+            autoscaler=setup.autoscaler,
+            read_metrics=setup.read_metrics,
+            config_finder=setup.config_finder,
+        )
         new_notes = (f"Note: {note}." for note in snapshot.notes if note not in real.notes)
         sentences = ["This answer is about a copy of the cluster with your changes.", *new_notes]
         return snapshot, new_setup, " ".join(sentences)
