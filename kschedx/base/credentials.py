@@ -10,7 +10,8 @@ import re
 from functools import lru_cache
 from typing import Final
 
-_HIDDEN: Final = "[hidden]"
+from kschedx.base.addresses import HIDDEN, hide_in_addresses
+
 _MAX_CHARACTERS: Final = 8192
 """Longer messages are cut at a space before this length, which bounds the time for matching."""
 _SECRET_WORD: Final = (
@@ -68,8 +69,7 @@ _PATTERNS: Final = (
     r"(?i)(\bAuthorization:\s{0,5})(?!(?-i:[A-Za-z][a-z]*\b(?!\.?[\w=~@+/-])))[\w=~@.+/-]{8,}",
     # The options of a failed mount, which the kubelet prints.
     r"(?i)(Mounting arguments: ).*",
-    # The user and password in a URL, and a URL's query string.
-    r"(://)[^\s/]*(?=@)",
+    # A URL's query string.
     r"""(\w\?)[^\s"']*=[^\s"']*""",
     # A value after a telling name: `token=x`, `"token": x`, `--token x` and `api-key: x`.
     rf"""(?i)(?!{_TOPOLOGY_KEY})({_SECRET_WORD}\w{{0,8}}(?:["']? ?=>| ?=) ?){_VALUE}""",
@@ -83,8 +83,6 @@ _PATTERNS: Final = (
     # The password options of clients: `mysql -pX`, `redis-cli -a X` and `docker login -p X`.
     r"(\b(?:mysql|mariadb)\w{0,8} .{0,200}?(?<= )-p)\S+",
     rf"(\b(?:redis-cli .{{0,200}}?-a|(?:sshpass|mongo\w*|\w+ login) .{{0,200}}?-p) ){_VALUE}",
-    # The password in a MySQL data source name: `user:password@tcp(host)`.
-    r"(\b\w+:)[^\s@]+(?=@(?:tcp|unix)\()",
     # Tokens with a known prefix, with a short prefix and an underscore (ghp_), or of a known shape.
     rf"()(?:(?<![^\W_])(?:{_TOKEN_PREFIXES})|(?<![\w.-])(?:{_SHORT_PREFIXES}))[\w+/=.-]{{5,}}",
     r"()(?<![\w-])[a-z]{2,8}_(?:[a-z\d]{1,6}_)?[A-Za-z\d]{30}[\w=-]*",
@@ -114,8 +112,8 @@ def _hide_if_random(match: re.Match[str]) -> str:
     readable_length = sum(map(len, re.findall(r"[A-Z]?[a-z]{3,}", word)))
     case_changes = len(re.findall(r"[a-z][A-Z]", word))
     if case_changes > 1 and readable_length < 0.4 * len(word):
-        return _HIDDEN
-    return re.sub(_KEY_MATERIAL, _HIDDEN, word)
+        return HIDDEN
+    return re.sub(_KEY_MATERIAL, HIDDEN, word)
 
 
 @lru_cache(maxsize=1024)  # Events repeat their messages, and matching all patterns is slow.
@@ -128,6 +126,7 @@ def without_credentials(message: str) -> str:
         message = message[:_MAX_CHARACTERS].rpartition(" ")[0]
     if not message:
         return ""  # This saves compiling the patterns.
+    message = hide_in_addresses(message)
     for pattern in _PATTERNS:
-        message = re.sub(pattern, rf"\1{_HIDDEN}", message)
+        message = re.sub(pattern, rf"\1{HIDDEN}", message)
     return re.sub(_LONG_WORD, _hide_if_random, " ".join(message.split()))

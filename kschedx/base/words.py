@@ -2,7 +2,7 @@
 
 Most functions join names into lists such as "a, b and 2 more", inflect nouns, or turn a clause into
 a sentence. `printable` is for text from a cluster or a manifest, which could otherwise control the
-user's terminal or a CI server.
+user's terminal or a CI server, or show a password.
 """
 
 import json
@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from textwrap import shorten
 from typing import Final
 
+from kschedx.base.addresses import hide_in_addresses, may_have_credentials
 from kschedx.base.lazy_regex import lazy_compile
 
 Paragraph = tuple[str, str]
@@ -74,7 +75,9 @@ def printable(text: str) -> str:
 
     Characters that could control a terminal, start a new line or reorder text are shown as escapes,
     such as "\x1b" or "\u202e". Commands for CI servers, such as ::error::, are escaped too.
+    The credentials in an address are hidden.
     """
+    text = hide_in_addresses(text)
     if not text.isprintable():
         text = "".join(map(_escape_if_unprintable, text))
     if "::" not in text and "##" not in text:  # This test is much faster than the pattern.
@@ -94,7 +97,9 @@ def has_hidden_characters(text: str) -> bool:
 
 
 def printable_json(text: str) -> str:
-    """Escape non-printable characters and CI commands in JSON, without changing its value."""
+    """Do for JSON what `printable` does for text. The escapes do not change its value."""
+    if may_have_credentials(text):
+        text = _JSON_STRING.sub(_hide_in_json_string, text)
     if has_hidden_characters(text):
         # `json.dumps` gives the escape sequence in quotes, which the slice removes.
         text = "".join(
@@ -104,6 +109,15 @@ def printable_json(text: str) -> str:
     return CI_COMMAND.sub(lambda start: f"\\u{ord(start[0]):04x}", text)
 
 
+def _hide_in_json_string(match: re.Match[str]) -> str:
+    if not may_have_credentials(match[0]):
+        return match[0]
+    value = json.loads(match[0])
+    hidden = hide_in_addresses(value)
+    return match[0] if hidden is value else json.dumps(hidden)
+
+
+_JSON_STRING: Final = lazy_compile(r'"(?:[^"\\]++|\\.)*+"')
 _LONG_NAME: Final = lazy_compile(r"[a-z0-9.-]{25,}")
 _ENGLISH_FIRST_WORDS: Final = frozenset(
     "a admission all an another both creating each every it its neither no node none one only pod "  # noqa: SIM905

@@ -17,6 +17,7 @@ from typing import Any, Final
 
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.fix import Fix
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.findings.findings import Finding
@@ -97,7 +98,8 @@ class FindingPlaces:
         value = value_in(document, address)
         scalars = list(scalar_addresses(value, address))
         is_scalar = address in scalars
-        value_text = f" {format_scalar(value)}"[:_MAX_SHOWN] if is_scalar and not is_hidden else ""
+        is_shown = is_scalar and not is_hidden
+        value_text = f" {hide_in_addresses(format_scalar(value))}"[:_MAX_SHOWN] if is_shown else ""
         # Only a scalar can be traced. For a mapping or a list, trace its first one and go up.
         if scalars and (place := self._search_place(subject, address if is_scalar else scalars[0])):
             if not is_scalar:

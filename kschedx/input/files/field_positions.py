@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 
 import yaml
 
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property
 from kschedx.model.snapshot.field_path import Address, FieldPath, ManifestField, Where
@@ -286,7 +287,7 @@ class ManifestText:
             end = value.end - line_start
         elif line[end : end + 1] == ":":
             end += 1
-        text = line[start:end]
+        text = hide_in_addresses(line[start:end])
 
         # The rest of the line is shown only if it is punctuation, since it could hold a secret.
         closing = _CLOSING_PUNCTUATION.fullmatch(line, end)

@@ -11,6 +11,7 @@ from base64 import b64decode
 from collections.abc import Iterable
 from typing import Final
 
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.words import printable
 
@@ -113,7 +114,7 @@ def safe_message(program: str, errors: str, secrets: Iterable[str]) -> str:
 
     `errors` is what the program has written to its standard error.
     """
-    errors = mask_secrets(errors, secrets)
+    errors = hide_in_addresses(mask_secrets(errors, secrets))
     start = max(errors.find("Error: "), errors.find("error: "), 0)  # warnings come first
     text = errors[start:].partition("\n\nUse --debug")[0]  # helm appends that hint
     text = _ERROR_PREFIX.sub("", text, count=1)

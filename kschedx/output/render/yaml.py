@@ -12,6 +12,7 @@ import yaml
 
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.fix import Fix
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record
 from kschedx.base.words import CI_COMMAND, has_hidden_characters, printable
@@ -19,6 +20,7 @@ from kschedx.model.api.json_patch import Operation
 from kschedx.model.cluster.wording.printed_commands import compact_json
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.output.render.json import report_to_dict
+from kschedx.output.reports.printable import replace_parts
 from kschedx.rows.row import Label
 
 _UNLIMITED_WIDTH: Final = 1_000_000
@@ -143,8 +145,10 @@ def _to_yaml(values: dict[str, Any]) -> str:
     """Serialize the values as YAML that is safe to print in a terminal or in the log of a CI job.
 
     Untrusted text may contain non-printable characters, or a command for the CI server, such as
-    "::error". Both are escaped, which does not change the value that a YAML parser reads.
+    "::error". Both are escaped, which does not change the value that a YAML parser reads. The
+    credentials in an address are hidden.
     """
+    values = replace_parts(values, str, hide_in_addresses)
     text = _dump(values, allow_unicode=True)
     if CI_COMMAND.search(text):
         # YAML allows escapes only in double-quoted strings, so quote all of them.

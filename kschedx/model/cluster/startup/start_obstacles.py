@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, field
 from kschedx.base.similar import likely_intended_name
@@ -122,8 +123,7 @@ def _invalid_image(pod: PodToStart) -> Iterator[StartObstacle]:
     """
     for container in (*pod.spec.init_containers, *pod.spec.containers):
         if container.image and not is_valid_image(container.image):
-            # The value may be a URL with credentials: https://user:password@host.
-            image = re.sub(r"//.*@", "//", container.image[:200])
+            image = hide_in_addresses(container.image)[:200]
             clause = f'the image "{printable(image)}" has no valid name'
             yield StartObstacle(clause, container=container.name, path=("image",), image=image)
 

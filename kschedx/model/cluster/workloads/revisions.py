@@ -13,6 +13,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.caching import cached_for_last
 from kschedx.base.credentials import without_credentials
 from kschedx.base.lazy_regex import lazy_compile
@@ -379,7 +380,7 @@ def _format_or_hide(path: str, value: Any) -> str:
     if value is None:
         return ""
     text = str(value).lower() if isinstance(value, bool) else str(value)
-    return text if may_show(path, value) else HIDDEN_VALUE
+    return hide_in_addresses(text) if may_show(path, value) else HIDDEN_VALUE
 
 
 def may_show(path: str, value: Any) -> bool:
