@@ -17,9 +17,11 @@ from kschedx.advice.kubectl.diffs import diff_of, source_row
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import field, replace
 from kschedx.base.words import capitalized, format_count
-from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.json_patch import Operation, as_document, diff_documents
+from kschedx.model.api.kept_fields import has_fields, is_kept_whole
 from kschedx.model.api.meta import Object
-from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
+from kschedx.model.api.schema import Schema
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
@@ -200,11 +202,23 @@ def _with_helm_commands(step: Step, workload: Workload) -> Step:
 
 def _diff_rows(name: str, now: PodTemplate, before: PodTemplate) -> Iterator[Row]:
     """Yield a row with the start of the diff that restores the pod spec of `before`, if any."""
-    if before.spec.containers and before.spec != now.spec:
-        diff = diff_of(name, as_document(now.spec), as_document(before.spec), "spec.template.spec")
+    old = as_document(now.spec)
+    new = as_document(before.spec)
+    operations = list(diff_documents(old, new))
+    if before.spec.containers and operations and all(map(_is_exact, operations)):
+        diff = diff_of(name, old, new, "spec.template.spec")
         lines = diff.lines[:_MAX_DIFF_LINES]
         ellipsis = ("  ...",) if lines != diff.lines else ()
         yield Row(Label.IN_GIT, "", (diff.heading, *lines, *ellipsis))
+
+
+def _is_exact(operation: Operation) -> bool:
+    """Return whether an operation on a typed pod spec would be the same on the whole spec."""
+    path = tuple(operation["path"].split("/")[1:])
+    if operation["op"] == "replace" and not has_fields(operation["value"]):
+        return path[-1] != "name"  # another name is another item, whose other fields differ too
+    # A volume's source may have taken the place of one that the typed form lacks.
+    return path[0] != "volumes" and is_kept_whole(PodSpec, Schema("PodSpec"), path)
 
 
 # Edits that take back the change of another workload, which is to blame for a problem.

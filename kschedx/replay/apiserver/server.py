@@ -467,6 +467,7 @@ class Server:
             validation.with_problems(problems),
             compute_changes=cache(proposal.changes),
             is_fully_compared=proposal.is_fully_compared,
+            last_applied=proposal.last_applied,
         )
         if write.is_fully_compared and not (write.changes_spec or write.changes):
             write = replace(write, after=replace(write.after, typed_object=before.typed_object))

@@ -118,6 +118,8 @@ class Write(Record):
     is_fully_compared: bool = False
     """Whether all fields were compared, with the stored object or with its last manifest."""
     dry_run: DryRunResult = DryRunResult()
+    last_applied: Value | None = None
+    """The manifest that was applied before this request, such as that of the base; or None."""
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""

@@ -15,6 +15,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, Self
 
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
@@ -22,6 +23,7 @@ from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
 from kschedx.model.api.convert import WrittenScalar
 from kschedx.model.api.field_paths import Path, field_at, is_list_segment, leaves_in, with_field
+from kschedx.model.api.kept_fields import completed, has_fields, is_kept_whole
 from kschedx.model.api.schema import Schema, Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.cluster.startup.existing_names import NamingField
@@ -33,6 +35,7 @@ from kschedx.model.snapshot.yaml_values import documents
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.merging.differences import FieldChange
 from kschedx.replay.apiserver.objects.named import kind_of_manifest
+from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.validation.fields import with_other_quotes
 from kschedx.replay.apiserver.write import Deleted, Write, schema_in
 
@@ -142,6 +145,7 @@ class ChangePart(Record):
     def value_as_text(self, value: Any) -> str:
         """Return a value of this field as short text; empty if it is long or may be secret."""
         text = value if isinstance(value, str) else json.dumps(value, default=str)
+        text = hide_in_addresses(text)
         return text if self.may_show(value) and 0 < len(text) <= _MAX_VALUE_LENGTH else ""
 
     def may_show(self, value: Any) -> bool:
@@ -152,6 +156,19 @@ class ChangePart(Record):
             return False  # it is not known whether the user wrote true, yes or on
         document = self.write.after.document or dict((named and named.manifest) or {})
         return all(is_safe_to_show(document, *leaf) for leaf in leaves_in(value, self.path))
+
+    def is_only_part_of_old(self, path: Path, value: Any) -> bool:
+        """Return whether `value` is the earlier one at `path`, but may lack some of its fields.
+
+        That is enough for a simulation, but the user must not be told to write it.
+        """
+        before = self.write.before
+        is_old = value == (self.renamed.old if self.renamed else self.old_value)
+        if not (is_old and has_fields(value) and before.known_fields is Knowledge.SNAPSHOT_ONLY):
+            return False
+        if field_at(self.write.last_applied, path) is not None:
+            return False
+        return not is_kept_whole(type(before.typed_object), schema_in(before.document), path)
 
     def undoing_corrections(self) -> tuple[FieldCorrection, ...]:
         """Return the corrections that undo this part. A renamed key also gets its old name back."""
@@ -228,11 +245,23 @@ def is_safe_to_show(document: Value, path: Path, value: Any) -> bool:
 
 def parts_of(write: Write, line: int = 0) -> list[ChangePart]:
     """Return the parts of one request. It is one part if its fields exceed the work limit."""
-    whole = ChangePart(write, line)
+    whole = ChangePart(_with_written_fields(write), line)
     with Allowance(SearchKind.BLAME):
         return _split(whole)
     # An `Allowance` ends its block early, and without an error, once its work is used up.
     return [whole]
+
+
+def _with_written_fields(write: Write) -> Write:
+    """Return the write with the fields of its two manifests that a snapshot file would lack."""
+    if write.before.known_fields is not Knowledge.SNAPSHOT_ONLY or not write.after.document:
+        return write
+    manifest = write.requested_object and write.requested_object.manifest
+    old = completed(write.before.document, write.last_applied)
+    new = completed(write.after.document, dict(manifest) if manifest else None)
+    return replace(
+        write, before=replace(write.before, document=old), after=replace(write.after, document=new)
+    )
 
 
 def _split(whole: ChangePart) -> list[ChangePart]:
@@ -251,13 +280,23 @@ def _split(whole: ChangePart) -> list[ChangePart]:
     segment_count = sum(len(change.path) for change in write.changes)
     charge_ahead(Units.FIELD_PASSED * segment_count * len(write.changes))
     paths = dict.fromkeys(_path_of_part(change, write) for change in write.changes)
-    changed = [replace(whole, path=path, old_value=_old_value(path, write)) for path in paths]
+    changed = [
+        replace(whole, path=path, old_value=_old_value(path, write))
+        for path in paths
+        if not _is_assumed_source(path, write)
+    ]
     parts = _with_renamed_keys(changed)
     if not write.is_fully_compared:
         # The request may also change fields whose earlier values are not known.
         parts.append(replace(whole, is_old_known=False))
     parts += [part for part in unreadable if part.path not in paths]
     return parts
+
+
+def _is_assumed_source(path: Path, write: Write) -> bool:
+    """Return whether a changed field is only the default of a volume without a known source."""
+    documents = write.before.document, write.after.document
+    return path[-1] == "emptyDir" and all(field_at(each, path) is None for each in documents)
 
 
 def _unreadable_fields(write: Write) -> list[InvalidField]:
@@ -312,6 +351,11 @@ def _path_of_part(change: FieldChange, write: Write) -> Path:
             identity_path = merge_keys[:1]
             if any(inner.path[length:] == identity_path for inner in inner_changes):
                 return path
+            # The volume had a source that the input lacks. Without the new one, it would have none.
+            old_item = field_at(write.before.document, path)
+            is_partial = write.before.known_fields is Knowledge.SNAPSHOT_ONLY
+            if is_partial and schema.type == "Volume" and set(old_item or ()) == {"name"}:
+                return path
         is_added = field_at(write.before.document, path) is None and all(
             inner.old is None for inner in inner_changes
         )
@@ -323,14 +367,17 @@ def _path_of_part(change: FieldChange, write: Write) -> Path:
 def _old_value(path: Path, write: Write) -> Any:
     """Return a field's value before the write; None if it had none.
 
-    A snapshot lacks some fields. Their values come from the comparison with the last applied
-    manifest.
+    It is the value as the user wrote it, if the stored one only adds to that, as defaults do.
     """
-    old = field_at(write.before.document, path)
-    if old is None:
+    stored = field_at(write.before.document, path)
+    written = field_at(write.last_applied, path)
+    is_as_written = has_fields(written) and set(leaves_in(written)) <= set(leaves_in(stored))
+    if is_as_written and stored is not None:
+        return written
+    if stored is None:  # only the comparison has it, as it fills in the defaults of a pod
         for change in _changes_within(path, write):
-            old = with_field(old, change.path[len(path) :], change.old)
-    return old
+            stored = with_field(stored, change.path[len(path) :], change.old)
+    return stored
 
 
 def _with_renamed_keys(parts: Sequence[ChangePart]) -> list[ChangePart]:

@@ -19,6 +19,7 @@ from kschedx.advice.remedies.corrections.blame import CorrectableChange
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trial import Price, Proof, Trial
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import capitalized, format_count, inflect, join_few_names, noun_and_names
@@ -68,7 +69,15 @@ class ReplacedPart(Record):
     def value(self) -> str:
         """The value that the fix writes, as text; empty if it is absent, long or secret."""
         value = self.corrections[0].value
-        return "" if value is None else self.part.value_as_text(value)
+        return self.part.value_as_text(value) if value is not None and self.is_exact else ""
+
+    @property
+    def is_exact(self) -> bool:
+        """Whether the user could write the value as it would be printed, with nothing missing."""
+        correction = self.corrections[0]
+        text = compact_json(correction.value)
+        is_partial = self.part.is_only_part_of_old(correction.path, correction.value)
+        return not is_partial and hide_in_addresses(text) == text
 
     @property
     def clause(self) -> str:
@@ -84,7 +93,7 @@ class ReplacedPart(Record):
         if correction.value == part.requoted_value:
             in_or_without = "in" if isinstance(correction.value, str) else "without"
             return f"write {part.field} {in_or_without} quotes in"
-        if not self.value:  # too long or too secret to print
+        if not self.value:  # too long or too secret to print, or known only in part
             return f"keep the earlier {part.field} of"
         back = " back" if correction.value == part.old_value else ""
         return f"set {part.field}{back} to {self.value} in"
@@ -142,7 +151,8 @@ def _describe_part(part: ChangePart, field: str) -> str:
         return f"{'deletes' if part.is_deletion else 'writes'} {part.object_name}"
     if part.new_value is None:
         return f"removes {field}"
-    old = part.value_as_text(part.old_value)
+    is_partial = part.is_only_part_of_old(part.path, part.old_value)
+    old = "" if is_partial else part.value_as_text(part.old_value)
     new = part.value_as_text(part.new_value)
     if part.old_value is None or not (old and new):
         verb = "sets" if part.old_value is None else "changes"
@@ -385,7 +395,8 @@ def _diff_for_object(replacements: Sequence[ReplacedPart]) -> Diff | None:
 def _old_and_new_manifest(replacements: Sequence[ReplacedPart]) -> tuple[Any, Any] | None:
     """Return one object's manifest without and with the replacements.
 
-    Return None if there is no manifest or no field to compare, or if a value may be secret.
+    Return None if there is no manifest or no field to compare, or if a value may be secret or
+    is known only in part.
     """
     part = replacements[0].part
     manifest = part.write.requested_object and part.write.requested_object.manifest
@@ -394,7 +405,14 @@ def _old_and_new_manifest(replacements: Sequence[ReplacedPart]) -> tuple[Any, An
     for replacement in replacements:
         correction = replacement.corrections[0]
         corrected_field = replace(replacement.part, path=correction.path)
-        if not all(map(corrected_field.may_show, (replacement.part.new_value, correction.value))):
+        # A misspelt key has the meaning of the right one. Any other key has its own.
+        is_swapped = replacement.part.renamed and not replacement.part.is_unknown_field
+        written_field = replacement.part if is_swapped else corrected_field
+        if not (
+            replacement.is_exact
+            and corrected_field.may_show(correction.value)
+            and written_field.may_show(replacement.part.new_value)
+        ):
             return None
     return dict(manifest), apply_field_corrections(
         dict(manifest), part.object_name, _corrections(replacements)
