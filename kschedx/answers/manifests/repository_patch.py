@@ -19,7 +19,8 @@ from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.findings.findings import Finding, Severity
 from kschedx.input.repository.clusters import ClusterBuilds
 from kschedx.input.repository.origins import FileEdits
-from kschedx.input.repository.patches import unified_diff
+from kschedx.input.repository.private_lines import secret_values_in
+from kschedx.input.repository.unified_diff import unified_diff
 
 Check = Callable[[ManifestChange], CheckResult]
 """A function that checks the manifests of one cluster."""
@@ -123,7 +124,9 @@ def _collect_edits(
         if extended is None:
             skipped[index] = "no key or line was found that makes only this change"
         elif None in _diffs(rendered, extended):
-            skipped[index] = "the lines of its patch would show a secret or a control character"
+            skipped[index] = (
+                "its patch would show a secret, a variable's value or a control character"
+            )
         else:
             edits = extended
     return edits
@@ -187,10 +190,17 @@ def _diffs(rendered: RenderedRepository, edits: FileEdits) -> list[str | None]:
 
     A diff must not show a secret, or contain characters that are hidden in a terminal.
     """
+    outputs = (
+        part.rendered_root.new.outputs.get(part.build_name)
+        for cluster in rendered.clusters
+        for part in cluster.parts
+    )
+    items = (item for output in outputs if output for item in output.items)
+    secret_values = secret_values_in(item.value for item in items)
     diffs: list[str | None] = []
     for path, content in sorted(edits.items()):
         old = rendered.question.repository.tree.file(path)
-        diff = unified_diff(path, old.content, content) if old else None
+        diff = unified_diff(path, old.content, content, secret_values) if old else None
         # Tabs, Windows line ends and a byte order mark are harmless.
         text = (diff or "").replace("\t", "").replace("\r\n", "\n").replace("\ufeff", "")
         hides_characters = any(map(has_hidden_characters, (path, *text.split("\n"))))

@@ -12,7 +12,6 @@ lead to a field. A *build* is one run of kustomize or Helm, or a set of plain ma
 
 from __future__ import annotations
 
-import difflib
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -35,7 +34,6 @@ from kschedx.input.repository.charts import VALUES_FILE
 from kschedx.input.repository.clusters import Part
 from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.kustomize import KustomizeBuild
-from kschedx.input.repository.masking import mask_secrets, secrets_in
 from kschedx.input.repository.origins import FieldTracer, FileEdits, RenderedObject
 from kschedx.input.repository.plain_values import (
     ABSENT,
@@ -460,27 +458,3 @@ def _json_patch_operation(rendered: Any, address: Address, value: Any) -> dict[s
         path = path.rpartition("/")[0]
     operation = "add" if value_in(rendered, address) is ABSENT else "replace"
     return {"op": operation, "path": path, "value": value}
-
-
-def unified_diff(path: str, old: bytes, new: bytes) -> str | None:
-    """Return a patch for `git apply`; None if even its shortest context would show a secret."""
-    old_text = old.decode(errors="surrogateescape")
-    new_text = new.decode(errors="surrogateescape")
-    old_lines = _split_lines(old_text)
-    new_lines = _split_lines(new_text)
-    secrets = secrets_in(old_text)
-    for context_lines in (3, 1):
-        # The first two lines are difflib's header, which is replaced by that of git.
-        diff_lines = list(difflib.unified_diff(old_lines, new_lines, n=context_lines))[2:]
-        body = "".join(
-            line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
-            for line in diff_lines
-        )
-        if mask_secrets(body, secrets) == body:
-            return f"diff --git a/{path} b/{path}\n--- a/{path}\n+++ b/{path}\n{body}"
-    return None
-
-
-def _split_lines(text: str) -> list[str]:
-    """Return the lines of a text with their ends. As in git, only a line feed ends a line."""
-    return re.findall(r"[^\n]*\n|[^\n]+", text)
