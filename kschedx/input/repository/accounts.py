@@ -106,8 +106,8 @@ def _build_statuses(
             part = replace(part, state=PartState.EXCLUDED, reason="it is for another cluster")
         elif error is not None:
             part = replace(part, state=PartState.NOT_CHECKED, reason=str(error))
-        elif build.omitted_parts:
-            part = replace(part, reason=f"only in part: {build.omitted_parts[0].why}")
+        elif gaps := (*build.omitted_parts, *new.outputs.get(name, BuildOutput()).gaps):
+            part = replace(part, reason=f"only in part: {gaps[0].why}")
         yield _BuildStatus(build, part, is_declared=name in new.declarations)
 
 

@@ -85,6 +85,8 @@ class Item(Record, dict=True):
     """Whether the object can be checked in spite of `doubt`."""
     later_keys: tuple[str, ...] = ()
     """For a ConfigMap or Secret, the keys that a controller is known to write into it."""
+    gap: BuildGap | None = None
+    """A reason why the whole build may fail, which only its rendering has shown; usually None."""
 
     @cached_property
     def name(self) -> Name:

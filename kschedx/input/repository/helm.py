@@ -11,7 +11,6 @@ downloaded, unpacked or generated, which the user cannot edit.
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
@@ -21,6 +20,7 @@ from kschedx.base.record import cached_property, replace
 from kschedx.input.files.unrendered import CHART, CHART_FILE
 from kschedx.input.repository.builds import (
     Build,
+    BuildGap,
     Item,
     as_json,
     first_mapping,
@@ -31,7 +31,7 @@ from kschedx.input.repository.builds import (
 from kschedx.input.repository.charts import VALUES_FILE, Chart
 from kschedx.input.repository.downloads import Downloads
 from kschedx.input.repository.generated_values import with_placeholders
-from kschedx.input.repository.plain_values import differences
+from kschedx.input.repository.plain_values import differences, scalar_addresses, value_in
 from kschedx.input.repository.problems import (
     UNKNOWN_VARIABLE,
     OutOfReachError,
@@ -48,6 +48,13 @@ from kschedx.input.repository.programs import (
     temporary_copy,
 )
 from kschedx.input.repository.tree import File
+from kschedx.input.repository.values_schema import (
+    SCHEMA_FILE,
+    is_refusal,
+    offline_schemas,
+    refused_paths,
+    without_values,
+)
 from kschedx.model.api.release import Release
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.ecosystem.custom_resources import text_at
@@ -63,12 +70,17 @@ _UNCHECKED_FIELDS: Final = frozenset(
 )
 """The fields below which an unknown value does not keep an object from being checked."""
 _DEPENDS_ON_UNKNOWN: Final = "it depends on a value that is a secret, or is set when it is deployed"
-_SCHEMA_REFERENCE_KEYS: Final = ("$ref", "$dynamicRef", "$recursiveRef", "$schema")
-"""The keywords of JSON Schema that can refer to another document."""
-_NEEDS_NO_DOWNLOAD: Final = lazy_compile(
-    r"#.*|https?://json-schema\.org/(draft-0[467]/|draft/(2019-09|2020-12)/)?schema#?"
+_FOREIGN_SCHEMA: Final = BuildGap(
+    "",
+    f"its values are not fully checked against {SCHEMA_FILE}, which refers to another document",
+    "run helm template, which fetches that document",
 )
-"""Matches a reference within the same schema, or to a standard draft of JSON Schema."""
+_UNKNOWN_FOR_SCHEMA: Final = BuildGap(
+    "",
+    f"{SCHEMA_FILE} may refuse a value that is a secret or a variable",
+    "run helm template with the real value",
+)
+_SKIP_SCHEMA: Final = "--skip-schema-validation"
 _CHART_FOLDER: Final = "chart"
 """The folder of the chart in the temporary copy."""
 _RELEASE_NAME: Final = lazy_compile(r"[a-z0-9][a-z0-9.-]*")
@@ -107,6 +119,8 @@ class HelmBuild(Build, dict=True, kw_only=True):
     """The field of the HelmRelease or Application in which a fix can set values; may be empty."""
     checks_schema: bool = True
     """Whether the deploy tool validates the values against the chart's values.schema.json."""
+    may_have_variables: bool = True
+    """Whether a value such as "${REPLICAS}" may still be replaced before Helm sees it."""
     reused_values: bytes = b""
     """The values of an installed release, which all other given values override.
 
@@ -189,13 +203,11 @@ class HelmBuild(Build, dict=True, kw_only=True):
         }
         if not templates:
             return
-        without_values = replace(
-            self, values_files=(), options=(), reused_values=b"", cluster_options=()
-        )
+        bare = replace(self, values_files=(), options=(), reused_values=b"", cluster_options=())
         name = text_at(first_mapping(self.chart.files.get(CHART_FILE), CHART_FILE), "name")
         minimal_chart_file = as_json({"apiVersion": "v2", "name": name, "version": "1.0.0"})
         try:
-            without_values._run_helm(
+            bare._run_helm(
                 {**templates, f"{_CHART_FOLDER}/{CHART_FILE}": minimal_chart_file}, ["v1"]
             )
         except ProgramError as error:
@@ -212,11 +224,13 @@ class HelmBuild(Build, dict=True, kw_only=True):
             return self._render_repeatably(chart)
         # What is the same with another value in its place does not depend on the unknown one.
         other_options = [option.replace(UNKNOWN_VALUE, _SECOND_STAND_IN) for option in self.options]
-        unvalidated = replace(self, checks_schema=False)  # the schema may refuse a stand-in
+        other = replace(self, options=other_options, checks_schema=False)
         try:
-            first = unvalidated._render_repeatably(chart)
-            second = replace(unvalidated, options=other_options)._render_repeatably(chart)
+            first = self._render_repeatably(chart)
+            second = other._render_repeatably(chart)
         except RenderError as error:
+            if is_refusal(str(error.__cause__)):  # the schema refuses a value that is known
+                raise
             find_program("helm")  # if helm is missing, report that and not the unknown value
             raise OutOfReachError(_DEPENDS_ON_UNKNOWN) from error
         if len(first) != len(second):
@@ -248,7 +262,7 @@ class HelmBuild(Build, dict=True, kw_only=True):
             files[f"{_CHART_FOLDER}/{VALUES_FILE}"] = b""
         apis = sorted({*versions, *(f"{version}/{kind}" for version, kind in served)})
         try:
-            output = self._run_helm(files, apis)
+            output, gap = self._run_helm_with_schema(files, apis)
         except ProgramError as error:
             # Some charts refuse to render without the custom resources that they use. Try again as
             # if the cluster had those.
@@ -256,26 +270,71 @@ class HelmBuild(Build, dict=True, kw_only=True):
             if not missing_apis:
                 raise self._translate_error(error) from error
             try:
-                output = self._run_helm(files, [*apis, *missing_apis])
+                output, gap = self._run_helm_with_schema(files, [*apis, *missing_apis])
             except ProgramError as second_error:
                 raise self._translate_error(second_error) from second_error
-        return list(_parse_helm_output(output, chart, as_kustomize=self.is_for_kustomize))
+        items = _parse_helm_output(output, chart, as_kustomize=self.is_for_kustomize)
+        return [replace(item, gap=gap) for item in items] if gap else list(items)
+
+    def _run_helm_with_schema(
+        self, files: Mapping[str, bytes], apis: Sequence[str]
+    ) -> tuple[bytes, BuildGap | None]:
+        """Return helm's output, and why a schema may still refuse the values, if one may."""
+        if not self.checks_schema:
+            return self._run_helm(files, apis, _SKIP_SCHEMA), None
+        try:
+            offline = offline_schemas(files)
+        except ValueError as error:
+            raise RenderError(f"{SCHEMA_FILE} cannot be read as JSON: {error}") from None
+        try:
+            output = self._run_helm({**files, **offline.lenient} if offline else files, apis)
+        except ProgramError as error:
+            if not is_refusal(str(error)):
+                raise
+            if offline and (offline.may_negate or offline.has_unknown_dialect):
+                return self._run_helm(files, apis, _SKIP_SCHEMA), _FOREIGN_SCHEMA
+            if self._refuses_only_unknowns(str(error)):
+                return self._run_helm(files, apis, _SKIP_SCHEMA), _UNKNOWN_FOR_SCHEMA
+            raise
+        if offline:
+            # If the values pass whatever the other documents say, those do not matter.
+            try:
+                self._run_helm({**files, **offline.strict}, apis)
+            except ProgramError:
+                return output, _FOREIGN_SCHEMA
+        return output, None
+
+    def _refuses_only_unknowns(self, message: str) -> bool:
+        """Return whether each violation in helm's error is about a value that is not known yet."""
+        unknown = [
+            re.findall(r"[^.\[\]]+", option.split("=")[1])
+            for option in self.options
+            if UNKNOWN_VALUE in option
+        ]
+        if self.may_have_variables:
+            values = scalar_addresses(merged := self.merged_values())
+            unknown += (
+                list(map(str, each)) for each in values if "${" in str(value_in(merged, each))
+            )
+        # A violation can be about a parent of the value, and its path begins within a subchart.
+        paths = [f"/{'/'.join(path)}/" for path in unknown]
+        refused = [f"/{'/'.join(path)}/" for path in refused_paths(message)]
+        return bool(refused) and all(any(each in path for path in paths) for each in refused)
 
     def _translate_error(self, error: ProgramError) -> RenderError:
         """Translate an error of helm into a SetupError, a ParseError or a plain RenderError."""
         if "unknown flag: --skip-schema-validation" in str(error):
             return SetupError("helm is older than 3.16")
-        failure = self.make_render_error("helm", error)
+        failure = self.make_render_error("helm", ProgramError(without_values(str(error))))
         match = _PARSE_ERROR.search(str(error))
         if match and (file := self.chart.files.get(match[1])) and file.repository_path:
             line = min(int(match[2]), len(file.content.splitlines()))
             return ParseError(str(failure), Source(file.repository_path, line, 1))
         return failure
 
-    def _run_helm(self, files: Mapping[str, bytes], apis: Sequence[str]) -> bytes:
+    def _run_helm(self, files: Mapping[str, bytes], apis: Sequence[str], *flags: str) -> bytes:
         """Run `helm template` on a temporary copy of `files`, and return its output."""
         helm = find_program("helm")
-        can_check_schema = self._can_check_schema(files)
         with temporary_copy(files) as folder:
             command = [
                 helm,
@@ -285,9 +344,8 @@ class HelmBuild(Build, dict=True, kw_only=True):
                 f"--namespace={self.namespace}",
                 f"--kube-version=1.{self.kube_version.minor}.{self.kube_version.patch or 0}",
                 f"--api-versions={','.join(apis)}",
+                *flags,
             ]
-            if not can_check_schema:
-                command.append("--skip-schema-validation")
             if self.reused_values:
                 command.append("--values=-")
             for number in range(len(self.values_files)):
@@ -297,27 +355,6 @@ class HelmBuild(Build, dict=True, kw_only=True):
                 environment_of_user() if self.cluster_options else empty_environment(folder)
             )
             return run(command, folder, environment, self.reused_values)
-
-    def _can_check_schema(self, files: Mapping[str, bytes]) -> bool:
-        """Return whether helm should validate the values against the schemas among `files`."""
-        # A variable such as ${REPLICAS} is still a string, which the schema may refuse.
-        if not self.checks_schema or any(b"${" in file.content for file in self.values_files):
-            return False
-        schemas = (text for path, text in files.items() if path.endswith("/values.schema.json"))
-        return all(map(_is_self_contained, schemas))
-
-
-def _is_self_contained(schema: bytes) -> bool:
-    """Return whether a schema refers to no other, which Helm would fetch."""
-    pairs: list[tuple[str, Any]] = []  # the keys and values of all objects, at any depth
-    try:
-        json.loads(schema, object_pairs_hook=pairs.extend)
-    except (ValueError, RecursionError):
-        return False
-    references = (
-        value for key, value in pairs if key in _SCHEMA_REFERENCE_KEYS and isinstance(value, str)
-    )
-    return all(map(_NEEDS_NO_DOWNLOAD.fullmatch, references))
 
 
 def _apis_named_in_error(files: Mapping[str, bytes], served: set[str], message: str) -> list[str]:

@@ -84,6 +84,8 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
     """The kustomization files that the build covers, and the files of charts left out as gaps."""
     needs_namespaces: bool = False
     """Whether a namespaced object without a namespace is an error, as it is with Flux."""
+    decrypts: bool = False
+    """Whether Flux decrypts the objects that SOPS has encrypted."""
 
     @cached_property
     def deployed_paths(self) -> frozenset[str]:
@@ -102,7 +104,8 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
     @property
     def settings(self) -> Any:
         charts = [chart.settings for chart in self.charts.values()]
-        return self.folder, self.rewritten, charts, self.variables, str(self.collection_error)
+        flux_settings = self.variables, self.decrypts
+        return self.folder, self.rewritten, charts, flux_settings, str(self.collection_error)
 
     @property
     def kustomization_path(self) -> str:
@@ -117,8 +120,11 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
         files = {
             path: file.content for path, file in self.files.items() if path not in self.rewritten
         }
+        gap = None
         for path, chart in self.charts.items():
-            files[path] = as_yaml_documents([item.value for item in chart.render(downloads)])
+            rendered = chart.render(downloads)
+            files[path] = as_yaml_documents([item.value for item in rendered])
+            gap = next((item.gap for item in rendered if item.gap), gap)
         try:
             output = self._run_kustomize({**files, **self.rewritten})
         except ProgramError as error:
@@ -135,7 +141,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
             raise self.omitted_parts[0].error
         if self.needs_namespaces:
             _require_namespaces(items)
-        return items
+        return [replace(item, gap=gap) for item in items] if gap else items
 
     def _require_valid_yaml(self) -> None:
         """Raise RenderError for a file that is not YAML. kustomize does not name a broken patch."""

@@ -340,7 +340,7 @@ class ManifestReader:
         if isinstance(output.error, ParseError):
             source = self.with_shown_path(output.error.source)
         if output.error is None:
-            for gap in build.omitted_parts:
+            for gap in (*build.omitted_parts, *output.gaps):
                 place = self.with_shown_path(Source(gap.file, 1, 1)) if gap.file else source
                 yield SkippedInput(
                     f"part of {name.kind}", name.namespace, name.name, place, gap.why, gap.remedy

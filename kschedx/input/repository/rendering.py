@@ -26,7 +26,7 @@ from typing import Any, Final
 from kschedx.base.record import Record, replace
 from kschedx.input.files.sources import ENCRYPTED
 from kschedx.input.repository import application_sets, argo_cd, flux, flux_releases, flux_sources
-from kschedx.input.repository.builds import Build, Item, Name, UnrenderableBuild
+from kschedx.input.repository.builds import Build, BuildGap, Item, Name, UnrenderableBuild
 from kschedx.input.repository.context import BuildTools, Context, NotYetError
 from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.kustomize import KustomizeBuild
@@ -70,6 +70,11 @@ class BuildOutput(Record):
 
     items: Sequence[Item] = ()
     error: NotRenderedError | None = None
+
+    @property
+    def gaps(self) -> tuple[BuildGap, ...]:
+        """What the rendering could not check, such as values against a schema that is elsewhere."""
+        return tuple(dict.fromkeys(item.gap for item in self.items if item.gap))
 
 
 class Declaration(Record):

@@ -215,6 +215,7 @@ class ChartRenderer(Record, dict=True):
             namespace=release.namespace,
             kube_version=server,
             checks_schema=not self.call.is_set("skip-schema-validation"),
+            may_have_variables=False,
             cluster_options=self._lookup_options if _calls_lookup(chart) else (),
         )
 
@@ -305,6 +306,7 @@ class ChartRenderer(Record, dict=True):
                 )
             ),
             doubts=((_NEEDS_CLUSTER, Uncertainty.CHART_LOOKUP.of()),) if lookup_is_blind else (),
+            unchecked_schema=next((f"{release}: {item.gap.why}" for item in items if item.gap), ""),
             has_crds=any(map(_MAY_HOLD_CRDS.search, build.chart.files)),
         )
 
