@@ -106,12 +106,17 @@ def _detect_karpenter(
     from kschedx.replay.autoscalers.catalogue import catalogue
     from kschedx.replay.autoscalers.karpenter.launches import Launches
     from kschedx.replay.autoscalers.karpenter.provisioner import Provisioner
-    from kschedx.replay.autoscalers.karpenter_answer import Karpenter, KarpenterAnswers
+    from kschedx.replay.autoscalers.karpenter_answer import (
+        Karpenter,
+        KarpenterAnswers,
+        features_by_pool,
+    )
 
     @cache  # Built on first use, and shared by the models of all states of the cluster.
     def karpenter() -> Karpenter:
         types = catalogue(snapshot, ec2_instance_types, settings.instance_types)
-        return Karpenter(types, Provisioner(types.instance_types), Launches(snapshot))
+        provisioner = Provisioner(types.instance_types)
+        return Karpenter(types, provisioner, Launches(snapshot), features_by_pool(snapshot))
 
     return lambda cluster: KarpenterAnswers(cluster, scheduler, karpenter(), on_progress)
 

@@ -66,10 +66,21 @@ class Karpenter(Record):
     provisioner: Provisioner
     launches: Launches
     """How the recent launches of nodes have gone in the real cluster."""
+    features_by_pool: Mapping[str, tuple[str, ...]]
+    """The kubelet features that a new node of each NodePool declares."""
 
     def plan(self, snapshot: Snapshot) -> Plan:
         """Replay one pass, without the capacity types that the cloud currently refuses."""
         return self.provisioner.plan(self.launches.without_sold_out(snapshot))
+
+
+def features_by_pool(snapshot: Snapshot) -> dict[str, tuple[str, ...]]:
+    """Return the kubelet features of each NodePool's newest node, which has its current image."""
+    nodes = (node for node in snapshot.all(Node).values() if NODE_POOL in node.labels)
+    oldest_first = sorted(
+        nodes, key=lambda node: (node.metadata.creation_timestamp or "", node.name)
+    )
+    return {node.labels[NODE_POOL]: node.status.declared_features for node in oldest_first}
 
 
 class _Planning:
@@ -325,12 +336,14 @@ class KarpenterAnswers(Autoscaler):
             # A NodeClaim that has taken too long is not expected to become a node.
             if machine.claim is not None and not self._launches.is_late(machine.claim):
                 keys = [key for key, its_machine in starting.items() if its_machine is machine]
-                nodes_with_pod_keys.append((started_node(machine), keys))
+                node = self._with_pool_features(started_node(machine))
+                nodes_with_pod_keys.append((node, keys))
         for planned in plan.new_nodes:
             keys = [pod.key for pod in planned.pods if pod.key not in starting]
             fails = any(self._launches.failure_for(key, planned.template.name) for key in keys)
             if keys and not (fails or self._doubtful_label(planned)):
-                nodes_with_pod_keys.append((launched_node(planned, next(names)), keys))
+                node = self._with_pool_features(launched_node(planned, next(names)))
+                nodes_with_pod_keys.append((node, keys))
         return [
             AddedNode(node, model_node=node, pod_keys=tuple(keys))
             for node, keys in nodes_with_pod_keys
@@ -346,11 +359,17 @@ class KarpenterAnswers(Autoscaler):
         snapshot = self._launches.without_sold_out(self._cluster.snapshot)
         return self._karpenter.provisioner.may_add_for(pod, snapshot)
 
+    def _with_pool_features(self, node: Node) -> Node:
+        """Return a new node that declares the kubelet features of its NodePool's newest node."""
+        features = self._karpenter.features_by_pool.get(node.labels.get(NODE_POOL, ""), ())
+        return replace(node, status=replace(node.status, declared_features=features))
+
     def _scheduler_rejection(self, node: PlannedNode, pod: Pod) -> Reason | None:
         """Return why the scheduler would reject the new node for the pod; None if it would not."""
         if Ability.FILTER_NODE not in self._scheduler.abilities:
             return None
         new_node = launched_node(node, next(unused_node_names(self._cluster)))
+        new_node = self._with_pool_features(new_node)
         daemon_pods = initial_pods_of_node(new_node, NodeView(new_node), self._cluster)
         with_new_node = self._cluster.with_objects([new_node, *daemon_pods])
         why = scheduler_rejection(pod, new_node.name, with_new_node, self._scheduler)
