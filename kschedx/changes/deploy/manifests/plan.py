@@ -23,6 +23,7 @@ from kschedx.input.files.hooks import Hook
 from kschedx.input.files.manifest_builder import SkippedInput
 from kschedx.input.files.manifests import Manifests
 from kschedx.input.files.other_resources import OtherResource
+from kschedx.input.files.stricter_policies import tightened_namespaces
 from kschedx.input.files.unrendered import Unrendered
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
@@ -89,7 +90,8 @@ class UncheckedInput(Record):
     custom_resources: Sequence[OtherResource] = ()
     """The custom resources that create pods.
 
-    Those that are identical in the --base manifests are left out.
+    Those that are identical in the --base manifests are left out, unless the change makes a policy
+    of their namespace stricter, such as a quota.
     """
     unrendered_base: Sequence[Unrendered] = ()
     """The kustomizations and Helm charts in --base, unless the new manifests have some too."""
@@ -99,10 +101,11 @@ class UncheckedInput(Record):
         manifests = change.manifests
         base = change.base
         in_base = [] if base is None else [item.value for item in base.custom_resources]
+        tightened = tightened_namespaces(manifests, base) if base and in_base else ()
         custom_resources = [
             item
             for item in manifests.custom_resources
-            if item.makes_pods and item.value not in in_base
+            if item.makes_pods and (item.value not in in_base or item.namespace in tightened)
         ]
         unrendered_base = () if base is None or manifests.unrendered else base.unrendered
         return cls(
