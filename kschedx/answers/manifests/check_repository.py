@@ -145,6 +145,9 @@ class RenderedRepository:
         unchanged_builds = UnchangedBuilds(cluster, self.renderer, manifests, base)
         if not question.is_one_cluster and (dependencies := unchanged_builds.relevant_objects()):
             manifests, base = self._reader.read_change(cluster, read(dependencies), dependencies)
+        if not question.is_one_cluster:
+            skipped = (*manifests.skipped_inputs, *unchanged_builds.unread_parts(repository))
+            manifests = replace(manifests, skipped_inputs=skipped)
         if is_last:
             unread = (
                 *unaccounted_files(repository, self._all_roots, self.renderer),
