@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from kschedx.model.api.validation import InvalidField
     from kschedx.replay.simulate.world import World
 
-MAX_ROLLOUTS_WITH_ARRIVALS: Final = 3
-"""The most rollouts in a change for which kschedx tests whether other new pods take their room."""
 
 WorkloadDifference = Literal["new", "scaled", "changed", "same"]
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
 from kschedx.base.work import work_done
-from kschedx.changes.deploy.target import MAX_ROLLOUTS_WITH_ARRIVALS, Target, start_obstacles
+from kschedx.changes.deploy.target import Target, start_obstacles
 from kschedx.changes.detection.failed_starts import new_start_obstacles
 from kschedx.changes.detection.other_times import with_other_times
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
@@ -179,11 +179,7 @@ def _analyse_rollouts(
         return []
     from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
-    with_arriving_pods = (
-        options.tests_arriving_pods
-        and options.event_order != "best"
-        and len(owners) <= MAX_ROLLOUTS_WITH_ARRIVALS
-    )
+    with_arriving_pods = options.tests_arriving_pods and options.event_order != "best"
     analyses = []
     for owner in owners:
         rollout_runs = [rollouts_in(run)[owner] for run in runs if owner in rollouts_in(run)]

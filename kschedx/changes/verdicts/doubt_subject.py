@@ -87,6 +87,7 @@ class Uncertainty(Enum):
     WAITING_BUDGET = auto()
     RECOVERY = auto()
     EVICTION_WEBHOOKS = auto()
+    NODE_ORDER = auto()
 
     # Whether a Service leads to pods.
     DETACHED_SERVICE = auto()

@@ -22,7 +22,7 @@ from kschedx.model.snapshot.kinds import kind_of
 from kschedx.model.snapshot.snapshot import Source
 
 MAX_NESTED_LISTS: Final = 5
-"""The depth up to which Lists inside Lists are read. Deeper items are ignored."""
+"""The depth up to which Lists inside Lists are read."""
 LIST_KIND: Final = "List"
 _NO_KIND: Final = ""
 """The kind under which the builder counts a skipped value that is no Kubernetes object."""
@@ -101,7 +101,8 @@ class ValueReader:
     ) -> None:
         """Add the items of a list. `api_version` and `kind` are the defaults for its items."""
         if depth >= MAX_NESTED_LISTS:
-            return
+            problem = f"Lists are nested more than {MAX_NESTED_LISTS} levels deep"
+            raise KschedxError("nested-too-deep", f"{self._start}: {problem}")
         for item in items:
             if isinstance(item, dict):
                 self._read_object(item, api_version if kind else "", kind, depth + 1)

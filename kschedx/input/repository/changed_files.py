@@ -11,7 +11,7 @@ else includes. It is rendered as it is now (`new`), and as it was at --base-ref 
 """
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from posixpath import relpath
 from typing import Final
 
@@ -68,8 +68,8 @@ _CHART_DOCUMENTATION: Final = lazy_compile(r"(\.md|\.lock|LICENSE|OWNERS|Makefil
 _REMEDY_IF_UNREAD: Final = (
     "list it in a kustomization, give it with --values, or --exclude it if it is not deployed"
 )
-_MAX_TRIALS: Final = 20
-"""How many changed files of a chart are tested one by one. More are tested in one rendering."""
+_MAX_TRIALS: Final = 100
+"""How many changed files of a chart are tested one by one. The others are not checked."""
 
 
 def unaccounted_files(
@@ -92,11 +92,7 @@ def unaccounted_files(
         is_named = any(is_below(path, folder) for folder in repository.named_paths)
         return (is_named or failed_parent is not None) and not repository.is_excluded(path)
 
-    changed = set(repository.base.changed_files(is_relevant))
-    for rendering in renderings:
-        for name, build in rendering.builds.items():
-            output = rendering.outputs.get(name, BuildOutput())
-            changed -= _files_covered_by(build, output, changed, renderer)
+    changed, untested = _uncovered(repository.base.changed_files(is_relevant), renderings, renderer)
     why = "it has changed, but no part that was rendered reads it"
     if failed_parent is not None:
         why += f", and {shown_name(repository, failed_parent)} was not rendered"
@@ -105,7 +101,27 @@ def unaccounted_files(
         shown_path = repository.display_path(path)
         if shown_path not in already_reported and not _is_for_tests(repository.tree, path):
             reason, remedy = _why_hidden(repository, path) or (why, _REMEDY_IF_UNREAD)
+            if path in untested:
+                reason = f"its chart may not read it, and only {_MAX_TRIALS} such files are tested"
+                remedy = "check a smaller change"
             yield SkippedInput("file", "", shown_path, Source(shown_path, 1, 1), reason, remedy)
+
+
+def _uncovered(
+    paths: Iterable[str], renderings: Sequence[Rendering], renderer: Renderer
+) -> tuple[set[str], set[str]]:
+    """Return the `paths` that no build is known to cover, and those of them beyond the trials."""
+    uncovered = set(paths)
+    untested: set[str] = set()
+    for rendering in renderings:
+        for name, build in rendering.builds.items():
+            output = rendering.outputs.get(name, BuildOutput())
+            uncovered -= _files_covered_by(build, output, uncovered)
+            if isinstance(build, HelmBuild) and not uncovered.isdisjoint(build.input_paths):
+                data = sorted(uncovered.intersection(build.input_paths, _chart_data_files(build)))
+                uncovered -= _files_read_by(build, output, data[:_MAX_TRIALS], renderer)
+                untested.update(data[_MAX_TRIALS:])
+    return uncovered, untested
 
 
 def named_files_outside_builds(
@@ -195,9 +211,7 @@ def _failed_parents(rendering: Rendering) -> Iterator[Name]:
             yield name
 
 
-def _files_covered_by(
-    build: Build, output: BuildOutput, changed: set[str], renderer: Renderer
-) -> set[str]:
+def _files_covered_by(build: Build, output: BuildOutput, changed: set[str]) -> set[str]:
     """Return the changed files that a build covers: it deploys them, or is reported as failed."""
     if isinstance(build, UnrenderableBuild):
         return changed.intersection(build.files)
@@ -211,21 +225,22 @@ def _files_covered_by(
             for path, file in build.files.items()
             if is_manifest(to_utf_8(file.content, path))
         }
-    covered = {
+    return {
         path
         for path in changed_inputs
         if path in build.deployed_paths or _is_standard_chart_file(build, path)
     }
-    if isinstance(build, HelmBuild):
-        # Whether a template reads a file through .Files can depend on the values. To find out,
-        # render the chart without the file, and see whether the output changes.
-        uncertain = sorted((changed_inputs - covered).intersection(_chart_data_files(build)))
-        groups = [uncertain] if len(uncertain) > _MAX_TRIALS else [[path] for path in uncertain]
-        trial_outputs = renderer.outputs([_without_files(build, group) for group in groups])
-        for group, trial_output in zip(groups, trial_outputs, strict=True):
-            if trial_output != output:
-                covered.update(group)
-    return covered
+
+
+def _files_read_by(
+    build: HelmBuild, output: BuildOutput, paths: Sequence[str], renderer: Renderer
+) -> set[str]:
+    """Return those of a chart's data files without which it has another output.
+
+    Whether a template reads a file through .Files can depend on the values, so only a trial tells.
+    """
+    trials = renderer.outputs([_without_files(build, [path]) for path in paths])
+    return {path for path, trial in zip(paths, trials, strict=True) if trial != output}
 
 
 def _is_standard_chart_file(build: Build, path: str) -> bool:

@@ -26,8 +26,8 @@ ROOT: Final = "."
 MAX_FILE_BYTES: Final = 64 << 20
 MAX_FILES: Final = 20_000
 """The most files and folders below a folder that is read as a whole, such as a chart."""
-_MAX_LINKS: Final = 16
-"""The most symbolic links that are followed for one path. This ends a cycle of links."""
+_MAX_LINKS: Final = 40
+"""The most symbolic links that are followed for one path, as in Linux. This ends a cycle."""
 
 
 class File(Record):

@@ -74,8 +74,6 @@ _ABOUT_SERVERS: Final = frozenset({"members", "resources", "size", "storage"})
 
 They are used for unknown kinds, and are searched for only at the top level of the spec.
 """
-_MAX_DEPTH: Final = 8
-"""How many levels of a spec are searched for the field names in `_ABOUT_PODS`."""
 
 
 class ResourcePurpose(Enum):
@@ -172,18 +170,16 @@ def makes_pods(group: str, kind: str, spec: Any) -> bool:
     makes_none = purpose_of(group, kind) or not _MAKE_NONE.isdisjoint((group, f"{group}/{kind}"))
     if makes_none or not isinstance(spec, dict):
         return False
-    return not _ABOUT_SERVERS.isdisjoint(spec) or _is_about_pods(spec, _MAX_DEPTH)
+    return not _ABOUT_SERVERS.isdisjoint(spec) or _is_about_pods(spec)
 
 
-def _is_about_pods(value: Any, depth: int) -> bool:
-    """Return whether `value` has a field named in `_ABOUT_PODS`, at most `depth` levels down."""
+def _is_about_pods(value: Any) -> bool:
+    """Return whether `value` has a field named in `_ABOUT_PODS`, at any depth."""
     if isinstance(value, dict):
         if not _ABOUT_PODS.isdisjoint(value):
             return True
         value = list(value.values())
-    return (
-        isinstance(value, list) and depth > 0 and any(_is_about_pods(v, depth - 1) for v in value)
-    )
+    return isinstance(value, list) and any(map(_is_about_pods, value))
 
 
 def text_at(value: Any, path: str) -> str:

@@ -81,6 +81,16 @@ def test_a_changed_file_that_the_chart_reads_only_with_other_values_is_not_check
     assert [each["name"] for each in report(*CHANGE)["notChecked"]] == ["app/tags/live"]
 
 
+def test_each_of_many_changed_files_of_a_chart_is_tested_or_not_checked(monkeypatch):
+    monkeypatch.setattr("kschedx.input.repository.changed_files._MAX_TRIALS", 2)
+    template = TEMPLATE.replace("app:1", 'app:{{ .Files.Get (printf "tags/%s" "a") }}')
+    tags = ["tags/a", "tags/b", "tags/c"]
+    commit(chart("app", **{"templates/app.yaml": template}, **dict.fromkeys(tags, "1")))
+    write({f"app/{tag}": "2" for tag in tags})
+    unchecked = [each["name"] for each in report(*CHANGE)["notChecked"]]
+    assert unchecked == ["app/tags/b", "app/tags/c"]
+
+
 def outer_chart(**helm):
     text = application("app", source={"repoURL": URL, "path": "app", "helm": helm})
     return chart("outer", **{"templates/app.yaml": text, "values.yaml": "site:"})
@@ -155,7 +165,7 @@ def test_the_summary_says_that_a_risk_is_uncertain_and_whether_it_is_new(age):
     commit({"a.yaml": with_claim(1, {"type": "Recreate"}) if age == "new" else with_claim(1)})
     write({"a.yaml": with_claim(2)})
     message = report(*CHANGE)["message"]
-    assert message.startswith(f"Passed with 1 {age} warning in")
+    assert message.startswith(f"Caution: 1 {age} warning in")
     assert "The change may not complete." in message
 
     start = f"Stuck: the change may not complete. 1 {age} warning in"

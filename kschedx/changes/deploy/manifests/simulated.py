@@ -21,7 +21,6 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import (
     CHANGED,
     KINDS_WITH_PODS,
-    MAX_ROLLOUTS_WITH_ARRIVALS,
     NEW,
     SAME,
     SCALED,
@@ -302,7 +301,7 @@ class SimulatedApply(Record, dict=True):
 
         A rollout that passes the test does not have to be simulated.
         """
-        extra = extra_pods(self.control_plane, self.after) if self.tests_arriving_pods else None
+        extra = extra_pods(self.control_plane, self.after)
         return CapacityProof(self.control_plane, self.after, extra)
 
     @cached_property
@@ -333,11 +332,6 @@ class SimulatedApply(Record, dict=True):
         settings = start_settings_of(item, self.before)
         delay = item.min_ready_seconds + (settings.delay_seconds if settings else 0)
         return delay + _START_SECONDS > (item.progress_deadline or math.inf)
-
-    @property
-    def tests_arriving_pods(self) -> bool:
-        """Whether there are few enough rollouts to test each with other pods arriving during it."""
-        return len(list(self.changed_targets)) <= MAX_ROLLOUTS_WITH_ARRIVALS
 
 
 def _refusals_of(

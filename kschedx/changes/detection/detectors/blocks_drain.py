@@ -33,6 +33,8 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Scalable, Workload
+from kschedx.model.cluster.nodes.pools import pools_of
+from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.budgets import (
     BudgetIndex,
@@ -48,7 +50,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.rows.row import Label, Row
 
 MAX_DRAINED_NODES: Final = 10
-"""Maximum number of nodes whose drain is simulated for each disruption budget.
+"""The number of nodes that are drained for each budget, besides one of each other pool and zone.
 
 Nodes are tried in order of how many of the budget's pods they run, the most first.
 """
@@ -348,7 +350,14 @@ class _Drains:
         pods_by_node = self.pods_over_allowance(budget, wanted)
         blocked = {}
         fullest_first = sorted(pods_by_node, key=lambda node: (-pods_by_node[node], node))
-        for node in fullest_first[:MAX_DRAINED_NODES]:
+        # Nodes of one pool and zone have the same places to go, so the fullest stands for the rest.
+        fullest_of_group: dict[tuple[str, str], str] = {}
+        if len(fullest_first) > MAX_DRAINED_NODES:
+            cluster = self._plane.initial_state(self._cluster()).cluster
+            for name in fullest_first:
+                zone = cluster.nodes[name].node.labels.get(ZONE, "")
+                fullest_of_group.setdefault((pools_of(cluster).by_node[name].name, zone), name)
+        for node in dict.fromkeys((*fullest_first[:MAX_DRAINED_NODES], *fullest_of_group.values())):
             staying_pods = [pod for pod in self.run(node).blocked if key_of(budget) in pod.budgets]
             # `run` has given the node a summary only if its drain is sure to get stuck.
             if staying_pods and node in self.summaries:

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
-from kschedx.base.words import kind_spellings
+from kschedx.base.words import join_few_names, kind_spellings
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.deploy.kind_roles import intercepted_resources
 from kschedx.changes.detection.failed_starts import (
@@ -73,6 +73,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     yield from _start_doubts(change.on_delete_replacements.doubted_starts, is_about_outcome=False)
 
     yield from _dry_run_doubts(change)
+    yield from _search_limit_doubts(change)
 
 
 def _drain_and_rollout_doubts(change: ChangeResult) -> list[Doubt]:
@@ -82,6 +83,25 @@ def _drain_and_rollout_doubts(change: ChangeResult) -> list[Doubt]:
         why = change.drain.summarizer(change.effects).explain_not_checked()
         return [why.as_doubt, *change.drain.worst_run.doubts, *rollout_doubts]
     return rollout_doubts
+
+
+def _search_limit_doubts(change: ChangeResult) -> Iterator[Doubt]:
+    """Yield a doubt for each search for a way to fail that has ended at its limit."""
+    for rollout in change.rollouts:
+        if rollout.arrivals and rollout.arrivals.leaves_doubt:
+            headline = f"a pod that is created during the rollout of {rollout.name} may block it"
+            origin = RiskOrigin(rollout.name, headline, rollout.arrivals.message, about="new pods")
+            yield Doubt.of(origin, is_about_outcome=False)
+    if change.drain and change.drain.worst_run.succeeds:
+        from kschedx.changes.scenarios.drain import variants
+
+        nodes = variants.primary_nodes_in_random_order(change.drain.worst_run)
+        if untried := nodes[variants.MAX_PRIMARY_NODES :]:
+            message = (
+                "the service takes the nodes in random order, and it is not simulated whether "
+                f"the databases can switch over if it begins with {join_few_names(untried)}"
+            )
+            yield Doubt(message, Uncertainty.NODE_ORDER.of(), is_about_outcome=False)
 
 
 def _dry_run_doubts(change: ChangeResult) -> Iterator[Doubt]:

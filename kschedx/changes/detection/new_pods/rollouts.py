@@ -7,6 +7,7 @@ of its own. Its risks then get an "origin", which points at the workload's manif
 """
 
 from collections.abc import Iterable, Iterator
+from functools import partial
 from typing import Final
 
 from kschedx.base.record import Record, replace
@@ -47,7 +48,7 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.rows.row import Label, Row
 
 MAX_ROLLOUTS_TOGETHER: Final = 6
-"""The most rollouts that are simulated together. With more, the orders of events are too many."""
+"""With more rollouts, each is first simulated alone, as the orders of events are too many."""
 
 
 class WrittenRollout(Record):
@@ -205,13 +206,19 @@ def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterat
         needs_manifest_order = bool(applied.plan.pruned) and _surges_with_disk(applied, target)
         if needs_manifest_order:
             rollout = _in_manifest_order(applied, rollout)
-        result = assess_alone(
-            rollout,
-            find_issues,
-            target.replicas_during_dip,
+        assess = partial(
+            assess_alone,
+            detect=find_issues,
+            dip=target.replicas_during_dip,
             undo=undo,
-            new_pods=applied.tests_arriving_pods,
+            new_pods=True,
         )
+        result = assess(rollout)
+        completes_alone = not together and result.worst_rollout.outcome is RolloutOutcome.COMPLETES
+        if completes_alone and target in uncertain and not applied.with_rollouts.all_run([target]):
+            # One run of all rollouts shows that the others can take the room that this one needs.
+            rollout = replace(rollout, other_workloads=tuple(workloads_of(uncertain)))
+            result = assess(rollout)
         reordered = None
         if result.worst_rollout.outcome.is_problem and not needs_manifest_order:
             reordered = _unstuck_in_manifest_order(applied, target, rollout)

@@ -37,8 +37,8 @@ _QUICK_STOP_SECONDS: Final = 1
 """The time that a pod takes to stop in the best case."""
 _MAX_ROUNDS: Final = 10
 """Maximum number of times that a stuck drain is simulated again, each time with fewer obstacles."""
-_MAX_VARIANTS: Final = 4
-"""Maximum number of zones for the surge nodes, or of orders of the nodes, that are tried."""
+MAX_PRIMARY_NODES: Final = 4
+"""Maximum number of nodes with a database's primary that are each tried as the first to go."""
 _TIMING_RISK: Final = "depends on timing: in another order of events, it is not stuck"
 _ZONE_RISK: Final = "depends on the zone of the surge node: in the right one, it is not stuck"
 _RECOVERY_RISK: Final = "it is not stuck if the pods that are not Ready now recover"
@@ -217,9 +217,17 @@ def _other_surge_zones(plan: Maintenance) -> Iterator[tuple[Maintenance, str]]:
     for name in plan.nodes:
         first_node_by_zone.setdefault(nodes[name].labels.get(ZONE, ""), nodes[name])
     # The plan itself copies the first node, so the first zone has been tried.
-    for node in list(first_node_by_zone.values())[1:_MAX_VARIANTS]:
+    for node in list(first_node_by_zone.values())[1:]:
         strategy = replace(plan.replacement, nodes_to_copy=(node,) * plan.replacement.surge)
         yield replace(plan, replacement=strategy), _ZONE_RISK
+
+
+def primary_nodes_in_random_order(run: SimulatedMaintenance) -> list[str]:
+    """Return the drained nodes with a database's primary, if the service takes nodes at random."""
+    plan = run.maintenance
+    if plan.replacement is None or not plan.replacement.has_random_order:
+        return []
+    return [name for name in plan.nodes if name in run.operators.primary_nodes]
 
 
 def _other_node_orders(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance, str]]:
@@ -229,13 +237,12 @@ def _other_node_orders(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance,
     only switch over to a replica that has moved to a new node already.
     """
     plan = run.maintenance
-    if plan.replacement is None or not plan.replacement.has_random_order:
+    if not (primary_nodes := primary_nodes_in_random_order(run)):
         return
-    primary_nodes = [name for name in plan.nodes if name in run.operators.primary_nodes]
     orders: list[tuple[str, ...]] = []
     if run.succeeds:
         # Look for a failure: a primary's node comes first, before any replica has moved.
-        for first in primary_nodes[:_MAX_VARIANTS]:
+        for first in primary_nodes[:MAX_PRIMARY_NODES]:
             orders.append((first, *(name for name in plan.nodes if name != first)))
     else:
         # Look for a success: the nodes of all primaries come last.

@@ -14,7 +14,7 @@ from itertools import islice
 from typing import Final
 from weakref import WeakKeyDictionary
 
-from kschedx.base.record import replace
+from kschedx.base.record import Record, replace
 from kschedx.base.work import extra_work_limit
 from kschedx.changes.scenarios.rollout.description import format_requests
 from kschedx.changes.scenarios.rollout.report import ArrivalSearch, NewPod
@@ -147,11 +147,9 @@ def search_blocking_pod(
     rolling_owners = simulated.world.store.with_replica_sets(simulated.owner)
     left_out = {*rolling_owners, *_stopped_workloads(simulated)}
     extra = {owner: pod for owner, pod in extra.items() if owner not in left_out}
-    harmful_cases: list[tuple[Owner, str]] = []
-    found_all = True
-    if extra:
-        harmful_cases, found_all = _HarmfulPodSearch(simulated).search(extra)
-        harmful_cases += _earlier_arrivals(harmful_cases, simulated)
+    found = _HarmfulPodSearch(simulated).search(extra) if extra else _HarmfulCases([], [])
+    harmful_cases = [*found.blocking, *found.less_harmful]
+    harmful_cases += _earlier_arrivals(harmful_cases, simulated)
     cases = harmful_cases[:MAX_SIMULATED_CASES]
     for run_count, (workload, stopping_key) in enumerate(cases, 1):
         pod = extra[workload]
@@ -161,8 +159,20 @@ def search_blocking_pod(
             new_pod = NewPod(pod.key, str(workload), stopping_key, pod.priority, needs, workload)
             search = ArrivalSearch(len(extra), run_count, complete=False, bound=MAX_SIMULATED_CASES)
             return search, new_pod, run
+    # The simulation keeps the state of the cluster for only so many stopped pods.
+    saw_all_stops = not extra or len(simulated.world.freed) < MAX_FREED_SLOTS
+    found_all = saw_all_stops and not found.is_out_of_work
     complete = found_all and len(harmful_cases) <= MAX_SIMULATED_CASES
-    search = ArrivalSearch(len(extra), len(cases), complete=complete, bound=MAX_SIMULATED_CASES)
+    may_block_untried = len(found.blocking) > MAX_SIMULATED_CASES or (
+        bool(found.blocking) and not saw_all_stops
+    )
+    search = ArrivalSearch(
+        len(extra),
+        len(cases),
+        complete,
+        MAX_SIMULATED_CASES,
+        leaves_doubt=may_block_untried or found.is_out_of_work,
+    )
     return search, None, simulated
 
 
@@ -180,6 +190,20 @@ def _earlier_arrivals(
     reused_keys = {live.key for live in simulated.pods}
     earlier = dict.fromkeys((owner, stops[0]) for owner, key in cases if key not in reused_keys)
     return [case for case in earlier if case not in cases]
+
+
+class _HarmfulCases(Record):
+    """The cases in which a new pod could harm a rollout.
+
+    A case is a pair: the workload that gets a new pod, and the key of the old pod that stops at
+    that moment.
+    """
+
+    blocking: list[tuple[Owner, str]]
+    """The cases that leave no capacity for the old pod's replacement."""
+    less_harmful: list[tuple[Owner, str]]
+    is_out_of_work: bool = False
+    """Whether the work limit has ended the search."""
 
 
 class _HarmfulPodSearch:
@@ -202,28 +226,23 @@ class _HarmfulPodSearch:
         self._moved_to = sorted({live.node for live in self._pods} - freed_nodes - {""})
         """The other nodes on which the workload has pods at the end."""
 
-    def search(self, extra: ExtraPods) -> tuple[list[tuple[Owner, str]], bool]:
-        """Return the cases in which a new pod could harm the rollout, and whether all were found.
-
-        A case is a pair: the workload that gets a new pod, and the key of the old pod that stops at
-        that moment. Cases that leave no capacity for the old pod's replacement come first.
-        """
+    def search(self, extra: ExtraPods) -> _HarmfulCases:
+        """Return the harmful cases, and stop once more of them block than can be simulated."""
         blocking: list[tuple[Owner, str]] = []
         less_harmful: list[tuple[Owner, str]] = []
         is_over_work_limit = extra_work_limit()
         for workload, pod in extra.items():
             for old, cluster in self._freed:
                 if len(blocking) > MAX_SIMULATED_CASES:
-                    return blocking, False
+                    return _HarmfulCases(blocking, [])
                 if is_over_work_limit():
-                    return [*blocking, *less_harmful], False
+                    return _HarmfulCases(blocking, less_harmful, is_out_of_work=True)
                 blocks = self._blocks(pod, old, cluster)
                 if blocks:
                     blocking.append((workload, old.key))
                 elif blocks is not None:  # the pod fits there, but so does the replacement
                     less_harmful.append((workload, old.key))
-        # The simulation keeps the state of the cluster for only so many stopped pods.
-        return [*blocking, *less_harmful], len(self._world.freed) < MAX_FREED_SLOTS
+        return _HarmfulCases(blocking, less_harmful)
 
     def _blocks(self, pod: PodView, old: LivePod, cluster: ClusterView) -> bool | None:
         """Return whether `pod` could take the capacity that the replacement of `old` needs.

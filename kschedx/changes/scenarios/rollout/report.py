@@ -358,6 +358,8 @@ class ArrivalSearch(Record):
     """Whether all new pods that could block the rollout were simulated."""
     bound: int
     """Maximum number of new pods that are simulated."""
+    leaves_doubt: Hidden[bool] = False
+    """Whether the search has left out cases in which a new pod may take the needed room."""
 
     @published
     def message(self) -> str:
