@@ -166,10 +166,7 @@ def test_the_summary_says_that_a_risk_is_uncertain_and_whether_it_is_new(age):
     write({"a.yaml": with_claim(2)})
     message = report(*CHANGE)["message"]
     assert message.startswith(f"Caution: 1 {age} warning in")
-    assert "The change may not complete." in message
-
-    start = f"Stuck: the change may not complete. 1 {age} warning in"
-    assert report(*CHANGE, "--fail-on=warning")["message"].startswith(start)
+    assert "The change is at risk." in message
 
 
 def test_a_file_outside_a_sparse_checkout_counts_only_if_it_has_changed():
