@@ -18,7 +18,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import chain, islice
 from typing import Any, Final
 
-from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.path_patterns import matches
 from kschedx.base.words import printable
 from kschedx.input.repository.argo_cd import repository_at
@@ -33,26 +32,35 @@ from kschedx.input.repository.builds import (
 )
 from kschedx.input.repository.context import Context
 from kschedx.input.repository.downloads import Downloads
+from kschedx.input.repository.go_rewriting import MissingKey
+from kschedx.input.repository.go_syntax import Action, invalid_template_error, split_tags
 from kschedx.input.repository.go_templates import (
-    ACTION,
     Parameters,
     evaluate,
-    require_parameters,
-    unknown_parameter_error,
+    evaluate_if_complete,
+    looked_up_value,
 )
-from kschedx.input.repository.plain_values import format_scalar, scalar_addresses, value_in
-from kschedx.input.repository.problems import OutOfReachError, RenderError
+from kschedx.input.repository.plain_values import (
+    ABSENT,
+    format_scalar,
+    scalar_addresses,
+    value_in,
+    with_value_at,
+)
+from kschedx.input.repository.problems import EXPAND_IT_YOURSELF, OutOfReachError, RenderError
 from kschedx.input.repository.tree import ROOT, File, Tree, parent_folder
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
-_PARAMETER: Final = lazy_compile(r"""\$?((?:\.\w+)+)|index \$?((?:\.\w+)+|\.) (\d+|"[^"]*")""")
-"""Matches the actions of a Go template that only look up a value: `.a.b` or `index .a "b"`."""
 _GENERATORS_IN_MATRIX: Final = 2
 _MAX_APPLICATIONS: Final = 5_000
 _MAX_PLAIN_NUMBER: Final = 999_999
 """The largest number that is filled in. Go may print a larger one with an exponent."""
+_MISSING_KEY_BY_OPTION: Final = {
+    "missingkey=default": MissingKey.INVALID,
+    **{f"missingkey={mode}": mode for mode in MissingKey},
+}
 
 
 class ApplicationSet(Build, dict=True, kw_only=True):
@@ -117,7 +125,9 @@ class Expansion:
 
     def __init__(self, spec: Mapping[str, Any], context: Context) -> None:
         self._uses_go_template = bool(spec.get("goTemplate"))
-        self._is_strict = "missingkey=error" in strings_in(spec.get("goTemplateOptions"))
+        self._missing_key = MissingKey.INVALID
+        for option in strings_in(spec.get("goTemplateOptions")):
+            self._missing_key = _MISSING_KEY_BY_OPTION.get(option, self._missing_key)
         self._context = context
         self.files: dict[str, File] = {}
         """The files from which git generators have read parameters so far, by path."""
@@ -149,11 +159,33 @@ class Expansion:
         if len(children) != _GENERATORS_IN_MATRIX:
             raise RenderError("a matrix does not have two generators")
         first_generator, second_generator = children
-        for first in self.parameters(first_generator):
-            # The second generator may use the parameters of the first, as in its path.
-            filled_generator = self._fill_in(second_generator, first, None)
+        first_sets = list(islice(self.parameters(first_generator), _MAX_APPLICATIONS + 1))
+        if len(first_sets) > _MAX_APPLICATIONS:
+            why = f"a generator of a matrix gives more than {_MAX_APPLICATIONS:,} results"
+            raise OutOfReachError(why, EXPAND_IT_YOURSELF)
+        generators = self._fill_generator(second_generator, first_sets)
+        for first, filled_generator in zip(first_sets, generators, strict=True):
             for second in self.parameters(filled_generator):
                 yield self._merge_parameters(first, second)
+
+    def _fill_generator(
+        self, generator: Mapping[str, Any], parameter_sets: Sequence[Parameters]
+    ) -> list[Any]:
+        """Return a matrix's second generator for each set of parameters of the first one.
+
+        Upstream: RenderGeneratorParams.
+        """
+        values = mapping_or_empty(value_at(generator, "git.values"))
+        if not self._uses_go_template or not values:
+            return self.fill_template(generator, parameter_sets)
+        without_values = with_value_at(generator, ("git", "values"), ABSENT)
+        generators = self.fill_template(without_values, parameter_sets)
+        for key, text in values.items():
+            # An entry that reads another parameter later gets those of its own generator.
+            results = evaluate_if_complete(format_scalar(text), parameter_sets)
+            for filled, result in zip(generators, results, strict=True):
+                filled["git"].setdefault("values", {})[key] = result
+        return generators
 
     def _merge_parameters(self, first: Parameters, second: Parameters) -> Parameters:
         """Merge the parameters of a matrix's generators. With goTemplate, `first` wins a clash."""
@@ -225,67 +257,56 @@ class Expansion:
 
     def fill_template(self, template: Any, parameter_sets: Sequence[Parameters]) -> list[Any]:
         """Return a copy of a template for each set of parameters, with its strings evaluated."""
-        texts = dict.fromkeys(filter(self._needs_evaluation, _texts_in(template)))
-        results = evaluate(list(texts), parameter_sets, is_strict=self._is_strict)
-        return [
-            self._fill_in(template, parameters, evaluated)
-            for parameters, evaluated in zip(parameter_sets, results, strict=True)
-        ]
-
-    def _needs_evaluation(self, text: str) -> bool:
-        """Return whether a text is a Go template that does more than look up parameters."""
-        actions = [" ".join(action.split()) for action in ACTION.findall(text)]
-        are_lookups = len(actions) == text.count("{{") and all(map(_PARAMETER.fullmatch, actions))
-        return self._uses_go_template and not are_lookups
-
-    def _fill_in(
-        self, template: Any, parameters: Parameters, evaluated: Mapping[str, str] | None
-    ) -> Any:
-        """Return a copy of a template with the parameters in all its strings and keys.
-
-        `evaluated` has the results of the texts that need more. An unknown action stays as it is.
-        With goTemplate, it raises OutOfReachError instead, unless `evaluated` is None.
-        """
-
-        def replacement_for(action: re.Match[str]) -> str:
-            text = self.value_of(action[1], parameters)
-            if text is None and self._uses_go_template and evaluated is not None:
-                require_parameters(action[0], parameters, is_strict=self._is_strict)
-                raise unknown_parameter_error(action[1])
-            return action[0] if text is None else text
-
-        def fill(part: Any) -> Any:
-            if isinstance(part, dict):
-                return {fill(key): fill(inner) for key, inner in part.items()}
-            if isinstance(part, list):
-                return list(map(fill, part))
-            if not isinstance(part, str):
-                return part
-            return (
-                evaluated[part]
-                if evaluated and part in evaluated
-                else ACTION.sub(replacement_for, part)
-            )
-
-        return fill(template)
-
-    def value_of(self, action: str, parameters: Parameters) -> str | None:
-        """Return the text that replaces an action, which is given without its braces.
-
-        Return None unless the action just names a parameter whose value is a scalar.
-        """
-        value = parameters.get(action)
+        texts = [text for text in dict.fromkeys(_texts_in(template)) if "{{" in text]
         if self._uses_go_template:
-            match = _PARAMETER.fullmatch(" ".join(action.split()))
-            if not match:
-                return None
-            plain_path, indexed_path, index = match.groups()
-            address = list[str | int](filter(None, (plain_path or indexed_path).split(".")))
-            if index:  # a number, or a key in quotes
-                address.append(int(index) if index.isdecimal() else index[1:-1])
-            value = value_in(parameters, tuple(address))
-        is_plain_number = isinstance(value, int | float) and abs(value) <= _MAX_PLAIN_NUMBER
-        return format_scalar(value) if is_plain_number or isinstance(value, str) else None
+            results = evaluate(texts, parameter_sets, self._missing_key)
+        else:
+            results = [{text: _fill_tags(text, each) for text in texts} for each in parameter_sets]
+        return [_with_texts(template, evaluated) for evaluated in results]
+
+    def value_of(self, action: Action, parameters: Parameters) -> str | None:
+        """Return the text that replaces an action; None unless it just names a plain parameter."""
+        if self._uses_go_template:
+            return looked_up_value(action, parameters)
+        return _value_of_tag(str(action), parameters)
+
+
+def _fill_tags(text: str, parameters: Parameters) -> str:
+    """Fill parameters into a text without goTemplate. An unknown one stays as it is written."""
+    pieces = split_tags(text)
+    if len(pieces) > 1 and "{{" in pieces[-1]:
+        raise invalid_template_error("a {{ has no }}")
+    for index in range(1, len(pieces), 2):
+        value = _value_of_tag(pieces[index], parameters)
+        pieces[index] = "{{" + pieces[index] + "}}" if value is None else value
+    return "".join(pieces)
+
+
+def _value_of_tag(tag: str, parameters: Parameters) -> str | None:
+    """Return the text for what stands between braces without goTemplate; None if it is unknown."""
+    name = tag.strip()
+    if name not in parameters:
+        return None
+    value = parameters[name]
+    if value is None:
+        return "<nil>"  # the git generator formats the values of its files with Go's %v
+    if isinstance(value, int | float) and abs(value) > _MAX_PLAIN_NUMBER:
+        why = printable(f"the number in its parameter {name} may be written with an exponent")
+        raise OutOfReachError(why, "put that number in quotes")
+    is_whole_number = isinstance(value, float) and value.is_integer()
+    return format_scalar(int(value) if is_whole_number else value)
+
+
+def _with_texts(template: Any, evaluated: Mapping[str, str]) -> Any:
+    """Return a copy of nested values in which the strings and keys in `evaluated` are replaced."""
+    if isinstance(template, dict):
+        return {
+            _with_texts(key, evaluated): _with_texts(part, evaluated)
+            for key, part in template.items()
+        }
+    if isinstance(template, list):
+        return [_with_texts(part, evaluated) for part in template]
+    return evaluated.get(template, template) if isinstance(template, str) else template
 
 
 def _texts_in(template: Any) -> Iterator[str]:

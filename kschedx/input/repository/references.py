@@ -14,7 +14,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from itertools import islice, product
+from itertools import product
+from math import prod
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
@@ -26,7 +27,8 @@ from kschedx.input.repository.charts import chart_folders, local_chart
 from kschedx.input.repository.context import BuildTools, Context
 from kschedx.input.repository.flux_sources import FLUX_SYSTEM_SOURCE, referenced_name
 from kschedx.input.repository.git import repository_name
-from kschedx.input.repository.go_templates import ACTION, Parameters
+from kschedx.input.repository.go_syntax import Action, split_actions
+from kschedx.input.repository.go_templates import Parameters
 from kschedx.input.repository.kustomize_collector import files_of_kustomization
 from kschedx.input.repository.problems import NotRenderedError
 from kschedx.input.repository.tree import ROOT, File, Tree, content_of, join_in_tree, parent_folder
@@ -115,13 +117,30 @@ def _paths_of_application_set(
     parameter_sets = list(_possible_parameters(mappings_in_list(spec.get("generators")), expansion))
     template_spec = mapping_or_empty(value_at(spec, "template.spec"))
     for path in _paths_of_application(template_spec, tree, tools):
-        # The split gives plain text at even indexes, and the inside of `{{ }}` at odd ones.
-        pieces = ACTION.split(path)
-        choices = [[piece] for piece in pieces]
-        for index in range(1, len(pieces), 2):
-            values = (expansion.value_of(pieces[index], each) for each in parameter_sets)
-            choices[index] = sorted({value for value in values if value is not None}) or [_ANYTHING]
-        yield from map("".join, islice(product(*choices), _MAX_PATTERNS))
+        choices = [
+            [part] if isinstance(part, str) else _possible_values(part, expansion, parameter_sets)
+            for part in split_actions(path)
+        ]
+        if prod(map(len, choices)) > _MAX_PATTERNS:
+            yield path  # each placeholder becomes a wildcard, so that no path is missed
+        else:
+            yield from map("".join, product(*choices))
+
+
+def _possible_values(
+    action: Action, expansion: Expansion, parameter_sets: Sequence[Parameters]
+) -> list[str]:
+    """Return the values that the parameters give a placeholder, or else a wildcard."""
+    with suppress(NotRenderedError):
+        values = {expansion.value_of(action, parameters) for parameters in parameter_sets}
+        if known := sorted(value for value in values if value is not None):
+            return known
+    return [_ANYTHING]
+
+
+def _with_wildcards(template: str) -> str:
+    """Return a text with `*` in place of each action."""
+    return "".join(part if isinstance(part, str) else "*" for part in split_actions(template))
 
 
 def _possible_parameters(
@@ -162,7 +181,7 @@ def references_of_helmfile(tree: Tree, path: str) -> list[str]:
         with suppress(NotRenderedError):
             file = tree.file(current)
             folder = parent_folder(current)
-            text = ACTION.sub("*", file.content.decode(errors="replace")) if file else ""
+            text = _with_wildcards(file.content.decode(errors="replace")) if file else ""
             # A file that is included through `bases` names paths from the helmfile's own folder.
             for start in dict.fromkeys((folder, parent_folder(path))):
                 charts += (f"{start}/{name}" for name in _CHART_OF_RELEASE.findall(text))
@@ -198,8 +217,8 @@ def _to_patterns(paths: Iterable[str]) -> list[str]:
     Duplicates, empty paths and paths that leave the repository are dropped.
     """
     patterns = []
-    for path in filter(None, paths):
-        for placeholder in (ACTION, VARIABLE, _ARGO_CD_VARIABLE):
+    for path in map(_with_wildcards, filter(None, paths)):
+        for placeholder in (VARIABLE, _ARGO_CD_VARIABLE):
             path = placeholder.sub(_ANYTHING, path)
         with suppress(NotRenderedError):
             patterns.append(join_in_tree(ROOT, re.sub(r"\*+", "*", path).lstrip("/")))
