@@ -20,7 +20,7 @@ _TRANSLATIONS: Final = {
 """The regular expression for each special token of a glob pattern."""
 _ANY_DEPTH_TRANSLATIONS: Final = {"**/": ".*/", "*": ".*", "?": "."}
 """The translations that replace those above if wildcards may also match a slash."""
-_MAX_WILDCARDS: Final = 6
+MAX_WILDCARDS: Final = 6
 """The most wildcards in a pattern, so that no pattern takes long to match."""
 
 
@@ -38,7 +38,7 @@ def matches(path: str, pattern: str, *, any_depth: bool = False) -> bool:
 def _compile_glob(pattern: str, *, any_depth: bool) -> re.Pattern[str] | None:
     """Translate a glob pattern into a regular expression; None if it cannot be used."""
     wildcard_count = pattern.count("*") - pattern.count("**")  # "**" counts once.
-    if wildcard_count > _MAX_WILDCARDS:
+    if wildcard_count > MAX_WILDCARDS:
         return None
     translations = dict(_TRANSLATIONS)
     if "{" in pattern:

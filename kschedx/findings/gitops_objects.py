@@ -50,6 +50,10 @@ def gitops_findings(manifests: Manifests) -> list[Finding]:
     for item in manifests.gitops_objects:
         if "sops" in item.value:
             continue
+        if item.conflicts:
+            for finding in _findings_for_conflicts(item):
+                findings.setdefault((finding.key, item.source), finding)
+            continue
         faults = faults_in(item.value)
         if item.identity not in written:  # the simulated API server sees the other names
             faults += faults_in_name(item.value)
@@ -66,6 +70,19 @@ def gitops_findings(manifests: Manifests) -> list[Finding]:
             finding = _finding_for(item, fault, about, application)
             findings.setdefault((finding.key, item.source), finding)
     return list(findings.values())
+
+
+def _findings_for_conflicts(item: GitOpsObject) -> Iterator[Finding]:
+    for conflict in item.conflicts:
+        violation = RuleViolation(
+            conflict.segments, conflict.why, is_missing_field=conflict.is_missing_field
+        )
+        fault = GitOpsFault(violation, Consequence.NOT_DEPLOYED)
+        if conflict.is_missing_field and _may_be_partial(item, [fault]):
+            continue
+        words = format_path(conflict.segments), conflict.subject, conflict.application
+        about = printable(" ".join(filter(None, words)))
+        yield _finding_for(item, fault, about, printable(conflict.application), conflict.doubt)
 
 
 def _tool_of(item: GitOpsObject) -> str:
@@ -95,19 +112,27 @@ def _of_generated(
     """Yield the further faults of a set's Applications, each with the Application's name."""
     reported = {fault.violation.segments for fault in own_faults}
     names = Counter[str]()
+    uses_go_template = value_in(item.value, ("spec", "goTemplate")) is True
     for application in item.generated_applications:
         name = printable(text_at(application, "metadata.name"))
         names[name] += 1
-        faults = faults_in_generated(application) if names[name] == 1 else []
-        if names[name] == 2 and not is_placeholder(name):  # noqa: PLR2004
+        faults = []
+        if names[name] == 1:
+            faults = faults_in_generated(application, uses_go_template=uses_go_template)
+        elif names[name] == 2 and not is_placeholder(name):  # noqa: PLR2004
             # Upstream: validateGeneratedApplications in the controller of ApplicationSets.
             repeated = RuleViolation(_NAME_IN_TEMPLATE, "gives several Applications the same name")
             faults = [GitOpsFault(repeated, Consequence.NOT_DEPLOYED)]
         yield from ((fault, name) for fault in faults if fault.violation.segments not in reported)
 
 
-def _finding_for(item: GitOpsObject, fault: GitOpsFault, about: str, application: str) -> Finding:
-    """Return the finding for a fault. `application` names the generated one that has it, if any."""
+def _finding_for(
+    item: GitOpsObject, fault: GitOpsFault, about: str, application: str, doubt: str = ""
+) -> Finding:
+    """Return the finding for a fault. `application` names the generated one that has it, if any.
+
+    `doubt` is a known reason why the object may be accepted.
+    """
     name = ObjectName(item.kind, item.namespace, item.name)
     tool = _tool_of(item)
     label = printable(f"{format_path(fault.violation.segments)} {fault.violation.why}")
@@ -121,7 +146,6 @@ def _finding_for(item: GitOpsObject, fault: GitOpsFault, about: str, application
             finding_of(risk), place=item.source, field=field, lowered_severity=Severity.WARNING
         )
 
-    doubt = ""
     if item.has_default_values:
         doubt = _MAY_GET_VALUES
     elif not item.is_applied_as_is and (

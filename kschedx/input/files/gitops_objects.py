@@ -7,6 +7,7 @@ object itself, as it does an Application whose path begins with a slash.
 from typing import Any, Final
 
 from kschedx.base.record import Record
+from kschedx.model.snapshot.field_path import Address
 from kschedx.model.snapshot.snapshot import Source
 
 GITOPS_KINDS: Final = (
@@ -16,6 +17,27 @@ GITOPS_KINDS: Final = (
     ("kustomize.toolkit.fluxcd.io", "Kustomization"),
 )
 """The API group and the kind of such objects."""
+VARIABLE_NAME_RULE: Final = "a name may have only letters, digits and _, and no digit at its start"
+
+
+def is_variable_name(name: str) -> bool:
+    """Return whether Flux accepts the name of a variable. It tests unused variables too."""
+    return name.isascii() and name.isidentifier()
+
+
+class Conflict(Record):
+    """A field that the tool refuses because of another object, such as an AppProject."""
+
+    segments: Address
+    why: str
+    """The rest of a sentence that begins with the field."""
+    subject: str = ""
+    """What tells this conflict from others of the same field, such as the name of a variable."""
+    doubt: str = ""
+    """Why the tool may accept the field after all; empty if it does not."""
+    is_missing_field: bool = False
+    application: str = ""
+    """For an ApplicationSet, the name of the generated Application that has the conflict."""
 
 
 class GitOpsObject(Record):
@@ -37,6 +59,8 @@ class GitOpsObject(Record):
     """Whether it comes from a chart that was rendered without the values of an installation."""
     generated_applications: tuple[dict[str, Any], ...] = ()
     """For an ApplicationSet that was expanded, its Applications."""
+    conflicts: tuple[Conflict, ...] = ()
+    """If there are any, this entry stands only for them, since the object may be unchanged."""
 
     @property
     def identity(self) -> tuple[str, str, str]:

@@ -50,7 +50,7 @@ from kschedx.model.ecosystem.deploy_tools import ARGO_CD
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
-_OWN_CLUSTER: Final = ("in-cluster", "https://kubernetes.default.svc")
+OWN_CLUSTER: Final = ("in-cluster", "https://kubernetes.default.svc")
 """The name and the address of the destination that is the cluster in which Argo CD runs."""
 _PINNED_REVISION: Final = lazy_compile(r"[0-9a-f]{7,40}|(refs/tags/.*)|[v^~<>=]*\d+\.[\d*x].*")
 """Matches a revision that is a commit, a tag or a version, and so is not a branch."""
@@ -175,7 +175,7 @@ def _prunes(spec: Mapping[str, Any]) -> bool | None:
 def destination_of(spec: Mapping[str, Any]) -> str:
     """Return the name or URL of the cluster that an Application deploys to; empty for Argo CD's."""
     destination = text_at(spec, "destination.name") or text_at(spec, "destination.server")
-    return "" if destination.rstrip("/") in _OWN_CLUSTER else destination
+    return "" if destination.rstrip("/") in OWN_CLUSTER else destination
 
 
 def _sync_options(spec: Mapping[str, Any]) -> list[str]:

@@ -199,6 +199,7 @@ def _variables(item: Item, context: Context) -> Variables | None:
     is_complete = True  # whether the names of all variables are known
     may_grow = False
     values: dict[str, str | None] = {}  # None is a value that is not known, such as a secret
+    providers: dict[str, str] = {}
     for reference in mappings_in_list(post_build.get("substituteFrom")):
         provider = context.find_rendered_object(referenced_name(item, reference))
         if provider is None:
@@ -213,8 +214,10 @@ def _variables(item: Item, context: Context) -> Variables | None:
             }
         if provider is not None:
             values |= dict.fromkeys(provider.later_keys)
+            names = map(format_scalar, data_entries_of(provider))
+            providers |= dict.fromkeys(names, str(provider.name))
             may_grow |= may_get_more_keys(provider.value) and not provider.later_keys
     for key, value in mapping_or_empty(post_build.get("substitute")).items():
-        values[key] = format_scalar(value)
+        values[key] = format_scalar(value).replace("\n", "")
     substitutes = values or not is_complete or post_build.get("substituteStrategy") == "Always"
-    return Variables(values, is_complete, may_grow) if substitutes else None
+    return Variables(values, is_complete, may_grow, providers) if substitutes else None

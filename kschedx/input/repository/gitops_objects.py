@@ -6,17 +6,22 @@ Kustomization in `clusters` patches every object in there.
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cache
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.input.files.gitops_objects import GitOpsObject
+from kschedx.input.files.gitops_objects import Conflict, GitOpsObject
+from kschedx.input.repository.app_projects import Projects, is_project
 from kschedx.input.repository.application_sets import ApplicationSet
 from kschedx.input.repository.builds import Item, Name
-from kschedx.input.repository.rendering import BuildOutput, Rendering
+from kschedx.input.repository.flux_conflicts import conflicts_of_kustomization
+from kschedx.input.repository.problems import ExcludedError
+from kschedx.input.repository.rendering import BuildOutput, Declaration, Rendering
 from kschedx.input.repository.repository import Repository
 from kschedx.input.repository.tree import ROOT, content_of
 from kschedx.input.repository.unknown_values import has_only_defaults
+from kschedx.model.ecosystem.custom_resources import text_at
 
 _PATCHING_FIELD: Final = lazy_compile(rb"\b(patches|components)\"?:")
 
@@ -33,6 +38,7 @@ def gitops_objects_of(
     # A plain file may be read as it is, and again as the tool deploys it. The latter counts.
     identities = {item.identity for item in deployed if not item.generated_applications}
     objects = [*deployed, *(item for item in others if item.identity not in identities)]
+    objects += _objects_with_conflicts(builds, repository, namespace)
     if objects and _rules_out_other_patches(repository):
         return tuple(replace(item, may_be_overridden=False) for item in objects)
     return tuple(objects)
@@ -60,19 +66,116 @@ def _objects_of_build(
         items = [rendering.declarations[name].item]
         name = rendering.declarations[name].parent_build
     for item in filter(_can_be_validated, items):
-        source = item.source or build.source
-        chain = rendering.dependency_chain(name)
-        yield GitOpsObject(
-            item.name.kind,
-            item.name.namespace or namespace,
-            item.name.name,
-            item.value,
-            replace(source, file=repository.display_path(source.file or ROOT)),
-            content_of(rendering.tree, source.file) if item.source else b"",
-            is_applied_as_is=_is_output_final(name, rendering, repository),
-            has_default_values=any(has_only_defaults(rendering.builds.get(each)) for each in chain),
-            generated_applications=generated,
-        )
+        gitops_object = _gitops_object(item, name, rendering, repository, namespace)
+        yield replace(gitops_object, generated_applications=generated)
+
+
+def _gitops_object(
+    item: Item, parent: Name, rendering: Rendering, repository: Repository, namespace: str
+) -> GitOpsObject:
+    """Return the object for `item`, which is in the output of the build `parent`."""
+    source = item.source or rendering.builds[parent].source
+    chain = rendering.dependency_chain(parent)
+    return GitOpsObject(
+        item.name.kind,
+        item.name.namespace or namespace,
+        item.name.name,
+        item.value,
+        replace(source, file=repository.display_path(source.file or ROOT)),
+        content_of(rendering.tree, source.file) if item.source else b"",
+        is_applied_as_is=_is_output_final(parent, rendering, repository),
+        has_default_values=any(has_only_defaults(rendering.builds.get(each)) for each in chain),
+    )
+
+
+def _objects_with_conflicts(
+    builds: Sequence[tuple[Rendering, Name]], repository: Repository, namespace: str
+) -> Iterator[GitOpsObject]:
+    """Yield the Kustomizations and Applications with conflicts in which `builds` have a part.
+
+    With a base, `builds` are only the changed ones. Either end of a conflict may be among them.
+    """
+    if not builds:
+        return
+    checked = set(builds)
+    given = list(dict.fromkeys(rendering for rendering, _ in builds))
+    renderings = repository.renderings_by_tree.get(given[0].tree, given)
+    checked_projects = {
+        item.name.name
+        for rendering, name in builds
+        for item in rendering.outputs.get(name, BuildOutput()).items
+        if is_project(item)
+    }
+    all_projects = cache(lambda: Projects(renderings, repository.is_excluded))
+    for rendering in dict.fromkeys((*given, *renderings)) if checked_projects else given:
+        if not rendering.declarations:
+            continue
+        own_projects = Projects([rendering], repository.is_excluded)
+        for name, declaration in _as_deployed(rendering):
+            item = declaration.item
+            project = text_at(item.spec, "project")
+            has_project = own_projects.has_rendered(project)
+            involved = (name, declaration.parent_build, *declaration.providers)
+            is_involved = any((rendering, each) in checked for each in involved) or (
+                project in checked_projects and (rendering in given or not has_project)
+            )
+            output = rendering.outputs.get(name, BuildOutput())
+            if not is_involved or not item.is_checkable or isinstance(output.error, ExcludedError):
+                continue
+            conflicts: list[Conflict] = []
+            if item.name.kind == "Kustomization":
+                conflicts += conflicts_of_kustomization(item, name, rendering)
+            elif item.name.kind == "Application":
+                # Another outermost folder may be for another cluster, so the nearer projects count.
+                projects = own_projects if has_project else all_projects()
+                # The namespace of CreateNamespace needs no permission if it exists.
+                added = {each.name for each in rendering.builds[name].added_objects}
+                objects = [each for each in output.items if each.name not in added]
+                conflicts += projects.conflicts(item, objects)
+            if conflicts:
+                yield _with_conflicts(declaration, conflicts, rendering, repository, namespace)
+
+
+def _as_deployed(rendering: Rendering) -> Iterator[tuple[Name, Declaration]]:
+    """Yield the name of each declared build, with its declaration as a deploy tool applies it.
+
+    A plain file is followed as it is written, even if a Kustomization deploys it with patches.
+    """
+    deployed = {
+        (item.name.kind, item.name.name, item.source): (item, name)
+        for name, output in rendering.outputs.items()
+        if name in rendering.declarations
+        for item in output.items
+        if item.is_declaration and item.source
+    }
+    for name, declaration in rendering.declarations.items():
+        written = declaration.item
+        key = written.name.kind, written.name.name, written.source
+        if declaration.parent_build in rendering.declarations or key not in deployed:
+            yield name, declaration
+        else:
+            item, parent = deployed[key]
+            yield name, replace(declaration, item=item, parent_build=parent)
+
+
+def _with_conflicts(
+    declaration: Declaration,
+    conflicts: Sequence[Conflict],
+    rendering: Rendering,
+    repository: Repository,
+    namespace: str,
+) -> GitOpsObject:
+    """Return the object that has some conflicts. For a generated Application, that is its set."""
+    if isinstance(rendering.builds.get(declaration.parent_build), ApplicationSet):
+        application = declaration.item.name.name
+        conflicts = [
+            replace(each, segments=("spec", "template", *each.segments), application=application)
+            for each in conflicts
+        ]
+        declaration = rendering.declarations[declaration.parent_build]
+    parent = declaration.parent_build
+    gitops_object = _gitops_object(declaration.item, parent, rendering, repository, namespace)
+    return replace(gitops_object, conflicts=tuple(conflicts))
 
 
 def _can_be_validated(item: Item) -> bool:

@@ -14,7 +14,7 @@ from fnmatch import fnmatchcase
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record
+from kschedx.base.record import Record, field
 
 _VARIABLE: Final = lazy_compile(
     r"\$\$|\$\{(?P<name>[A-Za-z_]\w*)(?P<rest>(?:[^{}\n]|\$\{[^{}\n]*\}){0,200})\}"
@@ -75,6 +75,8 @@ class Variables(Record):
     """Whether all sources of variables were read, so that a missing variable is really unset."""
     may_grow: bool = False
     """Whether a controller may add variables to a source, such as an empty ConfigMap."""
+    providers: Mapping[str, str] = field(default_factory=dict)
+    """For each variable of `substituteFrom`, the object that has it, such as "ConfigMap a/b"."""
 
     def substitute_in_object(self, manifest: bytes) -> bytes:
         """Return the text of an object with its variables replaced, unless it opts out."""

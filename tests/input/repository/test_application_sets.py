@@ -75,18 +75,18 @@ def test_the_applications_of_a_set(name):
         (LIST | {"selector": {"matchLabels": {"a": "b"}}}, {}, "generators.selector"),
         ({"matrix": {"generators": [LIST, {"clusters": {}}]}}, {}, "generators.clusters"),
         ({}, {}, "a generator is empty"),
+        (LIST, {"name": "{{ .name | slugify }}"}, "the function slugify in its template is not"),
+        (LIST, {"name": "{{ randAlpha 5 | lower }}"}, "the function randAlpha in its template"),
+        (LIST, {"name": "{{ .absent }}"}, "{{ .absent }} has no value, so Argo CD writes"),
         pytest.param(
             LIST,
-            {"name": "{{ .name | slugify }}"},
-            "helm cannot evaluate its template",
+            {"name": "a{{ if .name }}{{ .absent }}{{ end }}"},
+            "{{ .absent }} has no value",
             marks=needs_programs,
         ),
-        (
-            LIST,
-            {"name": "{{ .name | lower }}-{{ .absent }}"},
-            "{{ .absent }} is not a known parameter",
+        pytest.param(
+            LIST, {"name": "{{ lower .absent }}"}, "helm cannot evaluate", marks=needs_programs
         ),
-        (LIST, {"name": "{{ .absent }}"}, "{{ .absent }} is not a known parameter"),
     ],
 )
 def test_what_is_not_expanded_is_named(generator, more, reason):
@@ -142,7 +142,12 @@ def test_template_patch_changes_only_the_applications_that_it_selects():
             "reads .absent, which a generator does not set",
         ),
         ({"name": '{{ default "a" .absent }}'}, "not-rendered", "(missingkey=error)"),
-        ({"name": "a{{ if false }}{{ .absent }}{{ end }}"}, "not-checked", "not a known parameter"),
+        (
+            {"templatePatch": "{{ range list 1 }}{{ end }}{{ if .autosync }}{}{{ end }}"},
+            "not-rendered",
+            "reads .autosync, which",
+        ),
+        ({"name": '{{ required "a" .name }}'}, "not-rendered", 'function "required" not defined'),
         ({"name": "{{ if .name }}a"}, "not-rendered", "its template is not valid: unexpected EOF"),
         ({"name": "{{ .name | normalise }}"}, "not-rendered", 'function "normalise" not defined'),
         ({"name": "{{ .name }"}, "not-rendered", "its template is not valid"),
@@ -202,3 +207,63 @@ def test_a_new_folder_is_a_new_application():
     write({"apps/e/a.yaml": deployment("e")})
 
     assert checked("argo", "--base-ref", "HEAD") == ["prod/e"]
+
+
+@needs_programs
+@pytest.mark.parametrize(
+    "second",
+    [
+        git(directories=[{"path": "apps/{{ .folder | lower }}"}], values={"v": "a"}),
+        git(directories=[{"path": "apps/a"}], values={"v": "{{ .folder | lower }}"}),
+        git(directories=[{"path": "apps/a"}], values={"v": "{{ .path.basename | lower }}"}),
+        git(directories=[{"path": "apps/a"}], values={"v": "{{ .path.basename }}"}),
+        {"list": {"elements": [{"values": {"v": "{{ lower .folder }}"}}]}},
+    ],
+)
+def test_second_generator_of_a_matrix_is_a_template(second):
+    matrix = {"matrix": {"generators": [{"list": {"elements": [{"folder": "A"}]}}, second]}}
+    source = {"path": "apps/{{ .values.v }}"}
+    write(APPS | {"argo/set.yaml": application_set([matrix], source, "web", goTemplate=True)})
+
+    assert checked("argo", "--no-cluster") == ["prod/a"]
+
+
+def set_with(old, new):
+    generator = {"list": {"elements": [{"name": "a", "branch": "feature/cart"}]}}
+    text = application_set([generator], {"path": "apps/a"}, "web")
+    assert old in text
+    return APPS | {"argo/set.yaml": text.replace(old, new)}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "reason"),
+    [
+        ("name: web", "name: '{{ .name }}'", "because the set lacks goTemplate: true"),
+        ("name: web", "name: '{{ nmae }}'", "because no generator sets that parameter"),
+        ("name: web", "name: '{{- name }}'", "metadata.name keeps the {{ }}"),
+        ("project: default", "project: '{{ team }}'", "spec.project keeps"),
+        ("name: in-cluster", "name: '{{ cluster }}'", "destination.name keeps"),
+        ("name: web", "name: web\n      labels: {a: '{{ team }}'}", "metadata.labels.a keeps"),
+        ("name: web", "name: web\n      labels: {a: '{{ branch }}'}", "metadata.labels.a"),
+        ("name: web", "name: web\n      annotations: {'a b': c}", "metadata.annotations"),
+    ],
+)
+def test_generated_application_with_an_invalid_field_is_refused(old, new, reason):
+    write(set_with(old, new))
+
+    [(rule, message)] = findings("argo", "--no-cluster")
+
+    assert (rule, reason in message) == ("invalid-manifest", True)
+
+
+@pytest.mark.parametrize(
+    "new",
+    [
+        "name: web\n      annotations: {a: '{{ .app.metadata.name }} {{ branch }}'}",
+        "name: web\n      labels: {a: '{{ name }}', b: '${VERSION}'}",
+    ],
+)
+def test_generated_application_may_keep_a_template_for_another_program(new):
+    write(set_with("name: web", new))
+
+    assert findings("argo", "--no-cluster") == []

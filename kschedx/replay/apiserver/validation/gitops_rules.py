@@ -6,8 +6,8 @@ names its source, and says which of the two happens. The names and types of the 
 `model/api/gitops_fields.tsv`.
 
 Upstream: argo-cd 3.6.0, kustomize-controller 1.9.4 and helm-controller 1.6.3.
-Differences: a rule that depends on a controller's options or on other objects, such as an
-AppProject, is left out. Expressions in CEL are not compiled.
+Differences: a rule that depends on a controller's options is left out, and one that depends on
+other objects is a `Conflict`. Expressions in CEL are not compiled.
 """
 
 import re
@@ -16,6 +16,7 @@ from posixpath import normpath
 from typing import Any, Final
 
 from kschedx.base.record import Record, replace
+from kschedx.input.files.gitops_objects import VARIABLE_NAME_RULE, is_variable_name
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.custom_resources import list_or_empty, value_at
 from kschedx.replay.apiserver.validation.formats import StringFormat
@@ -158,6 +159,12 @@ def _has_known_refs(spec: Value) -> Iterator[RuleViolation]:
             yield RuleViolation(
                 segments, "refers to a source with a chart, which cannot be read", ref
             )
+
+
+def _has_valid_variable_names(variables: Value) -> Iterator[RuleViolation]:
+    for name in variables:
+        if isinstance(name, str) and not is_variable_name(name):
+            yield RuleViolation((name,), f"is no valid variable: {VARIABLE_NAME_RULE}", name)
 
 
 _GENERATOR_KINDS: Final = """list clusters git scmProvider clusterDecisionResource pullRequest
@@ -381,6 +388,11 @@ RULES: Final[Mapping[str, tuple[GitOpsRules, ...]]] = {
             ),
         ),
         GitOpsRules(_KUSTOMIZATION_CRD, ("spec.kubeConfig",), (OneOf("secretRef configMapRef"),)),
+        _of_controller(
+            "fluxcd/pkg kustomize/kustomize_varsub.go varSubstitution",
+            ("spec.postBuild.substitute",),
+            RelationRule(_has_valid_variable_names),
+        ),
     ),
     "HelmRelease": (
         GitOpsRules(

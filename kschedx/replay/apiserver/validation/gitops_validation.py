@@ -6,7 +6,7 @@ The result lists the fields at fault. A value that is still a variable or a temp
 
 from collections.abc import Iterable, Iterator
 from enum import Enum, auto
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.input.repository.helm import UNKNOWN_VALUE
@@ -16,6 +16,7 @@ from kschedx.replay.apiserver.validation.fields import SchemaCheck
 from kschedx.replay.apiserver.validation.formats import DNS_SUBDOMAIN
 from kschedx.replay.apiserver.validation.gitops_rules import RULES
 from kschedx.replay.apiserver.validation.refusals import is_placeholder
+from kschedx.replay.apiserver.validation.rule_table import METADATA_RULES
 from kschedx.replay.apiserver.validation.rules import RuleViolation, TextRule, values_at
 
 
@@ -28,6 +29,16 @@ class Consequence(Enum):
     """The object is stored, but the tool's controller refuses it."""
     UNKNOWN_FIELD = auto()
     """The field is dropped or refused, unless a newer version of the tool has it."""
+
+
+_WITHOUT_BRACES: Final = {
+    "metadata.name": Consequence.NOT_STORED,
+    "metadata.labels.*": Consequence.NOT_STORED,
+    "spec.project": Consequence.NOT_DEPLOYED,
+    "spec.destination.server": Consequence.NOT_DEPLOYED,
+    "spec.destination.name": Consequence.NOT_DEPLOYED,
+}
+"""The fields of an Application that name something. Others may pass a template on to a program."""
 
 
 class GitOpsFault(NamedTuple):
@@ -68,21 +79,44 @@ def faults_in_name(document: Value) -> list[GitOpsFault]:
     return _certain_and_distinct(GitOpsFault(each, Consequence.NOT_STORED) for each in violations)
 
 
-def faults_in_generated(application: Value) -> list[GitOpsFault]:
+def faults_in_generated(application: Value, *, uses_go_template: bool) -> list[GitOpsFault]:
     """Return the faults of an Application that a set generates, at their paths in that set.
 
     The controller writes it from a Go type, which has all required fields and no unknown ones. A
     value of a wrong type, which only a templatePatch can add, cannot be read into that type.
+    Nothing fills in a generated Application, so braces that are left in it are no placeholder.
     """
     schema = gitops_schema_of(str(application.get("apiVersion")), "Application")
-    wrong_types = [] if schema is ANY else SchemaCheck(application, schema).wrong_types
-    faults = _certain_and_distinct(
-        GitOpsFault(wrong, Consequence.NOT_DEPLOYED) for wrong in wrong_types
-    )
-    faults += (
-        each for each in faults_in(application) if each.consequence is Consequence.NOT_DEPLOYED
-    )
-    return list(map(_in_template, (*faults_in_name(application), *faults)))
+    checked = SchemaCheck(application, schema)
+    faults = [
+        *_unfilled_actions(checked.pruned, uses_go_template=uses_go_template),
+        *faults_in_name(application),
+        *_certain_and_distinct(
+            GitOpsFault(violation, Consequence.NOT_STORED)
+            for rule in METADATA_RULES
+            for violation in rule.violations(checked.pruned)
+        ),
+        *_certain_and_distinct(
+            GitOpsFault(wrong, Consequence.NOT_DEPLOYED) for wrong in checked.wrong_types
+        ),
+        *(each for each in faults_in(application) if each.consequence is Consequence.NOT_DEPLOYED),
+    ]
+    return list(map(_in_template, faults))
+
+
+def _unfilled_actions(application: Value, *, uses_go_template: bool) -> Iterator[GitOpsFault]:
+    """Yield a fault for each field that cannot have braces, and has kept those of its template."""
+    for path, consequence in _WITHOUT_BRACES.items():
+        for segments, value in values_at(application, path):
+            _, braces, action = str(value).partition("{{")
+            if not braces:
+                continue
+            why = "keeps the {{ }} of its template"
+            if not uses_go_template and action.lstrip("- ").startswith("."):
+                why += ", because the set lacks goTemplate: true"
+            elif not uses_go_template:
+                why += ", because no generator sets that parameter"
+            yield GitOpsFault(RuleViolation(segments, why), consequence)
 
 
 def _broken_rules(kind: str, document: Value) -> Iterator[GitOpsFault]:
