@@ -214,7 +214,7 @@ def _diff_rows(name: str, now: PodTemplate, before: PodTemplate) -> Iterator[Row
 
 def _is_exact(operation: Operation) -> bool:
     """Return whether an operation on a typed pod spec would be the same on the whole spec."""
-    path = tuple(operation["path"].split("/")[1:])
+    path: tuple[str, ...] = tuple(operation["path"].split("/")[1:])
     if operation["op"] == "replace" and not has_fields(operation["value"]):
         return path[-1] != "name"  # another name is another item, whose other fields differ too
     # A volume's source may have taken the place of one that the typed form lacks.

@@ -84,8 +84,6 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
     """The kustomization files that the build covers, and the files of charts left out as gaps."""
     needs_namespaces: bool = False
     """Whether a namespaced object without a namespace is an error, as it is with Flux."""
-    decrypts: bool = False
-    """Whether Flux decrypts the objects that SOPS has encrypted."""
 
     @cached_property
     def deployed_paths(self) -> frozenset[str]:
@@ -104,8 +102,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
     @property
     def settings(self) -> Any:
         charts = [chart.settings for chart in self.charts.values()]
-        flux_settings = self.variables, self.decrypts
-        return self.folder, self.rewritten, charts, flux_settings, str(self.collection_error)
+        return self.folder, self.rewritten, charts, self.variables, str(self.collection_error)
 
     @property
     def kustomization_path(self) -> str:

@@ -88,7 +88,7 @@ def _hunks(lines: Sequence[str], changes: Sequence[_Change], shown: set[int]) ->
     places = shown | added_before.keys()
     growth = 0
     for start in sorted(index for index in places if index - 1 not in places):
-        body = []
+        body: list[str] = []
         index = start
         while index in places:
             body += (f"+{line}" for line in added_before.get(index, ()))
