@@ -19,6 +19,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import capitalized, inflect, join_all, join_few_names, noun_and_names
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.meta import Object
+from kschedx.model.cluster.startup.required_objects import is_shown_missing
 from kschedx.model.cluster.startup.start_obstacles import KeyMismatch, StartObstacle
 from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.rows.row import Label, Row
@@ -125,6 +126,22 @@ def step_for_key_in_change(missing: RequiredObject, namespace: str) -> ManualSte
     )
 
 
+def _provide_for_replaced_pods(goal: GoalSearch) -> Iterator[ProposedEdits]:
+    """Like `provide_missing_keys`, for pods that a drain or a deletion leaves without successor."""
+    world = goal.run.world
+    # Most losses have other causes, and are spared the simulation.
+    for live in world.store.pods.unready_or_terminating():
+        obstacle = world.cannot_start.get(live.uid)
+        missing = obstacle and obstacle.missing_object
+        if missing and is_shown_missing(missing, live.pod.namespace, world.snapshot):
+            yield from provide_missing_keys(goal)
+            return
+
+
 REMEDY: Final = Remedy(
-    propose_by_risk=dict.fromkeys((RiskCode.STUCK, RiskCode.NO_RESTART), provide_missing_keys)
+    propose_by_risk={
+        RiskCode.STUCK: provide_missing_keys,
+        RiskCode.NO_RESTART: provide_missing_keys,
+        RiskCode.LOSS: _provide_for_replaced_pods,
+    }
 )

@@ -24,7 +24,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.daemonset import DaemonSet
-from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.mutations.example import example_workload_of, stored_workload
 from kschedx.model.cluster.startup.required_objects import RequiredObjects
 from kschedx.model.cluster.startup.started_pods import sources_of
@@ -34,9 +34,10 @@ from kschedx.model.cluster.workloads.ownership import (
     is_one_per_node,
     owner_of,
     pods_of,
-    templates_of,
 )
+from kschedx.model.snapshot.admission.unread_fields import workload_of_next_pods
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.write import Write
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.manifests.simulated import SimulatedApply
@@ -124,15 +125,16 @@ def assess_with_needed_configs(
 
 def _needs_of_change(result: ChangeResult) -> NeededConfigs:
     templates = [pair for run in result.runs for pair in run.world.starts.checked.values()]
-    # A fix may get a node for the pods of a stuck rollout, and must not promise that they start.
-    templates += ((rollout.worst_run.item, rollout.stored) for rollout in result.rollouts)
+    # A fix may get a node for the pods that have none, and must not promise that they start.
+    stuck = (rollout for rollout in result.rollouts if rollout.outcome.is_problem)
+    templates += ((rollout.worst_run.item, rollout.stored) for rollout in stuck)
+    stored = result.world.initial.store.workloads
+    short = (stored.get(effect.owner) for effect in result.effects if effect.ends_with_fewer_pods)
+    templates += ((workload, workload) for workload in short if workload is not None)
     script = as_script_run(result.worst_run)
     if script is None:
         return NeededConfigs.of(templates, result.world.snapshot)
-    for write in script.deferred_writes.values():
-        old = write.before.typed_object
-        if isinstance(write.item, PodOwner) and _has_new_template(write.item, old):
-            templates.append((write.item, old))
+    templates += _changed_templates(script.deferred_writes.values(), result.before)
     needed = NeededConfigs.of(templates, result.world.snapshot)
     written = result.world.starts.assumed_configs - needed.of_pods
     return replace(needed, written=needed.written | written)
@@ -143,11 +145,13 @@ def needs_of_apply(applied: SimulatedApply) -> NeededConfigs:
     plan = applied.plan
     templates = list(applied.world.starts.checked.values())
     for target in applied.targets:
-        if (cron_job := target.stored_cron_job) is None:
-            if target.difference != SAME:
-                templates.append((target.item, target.before))
-        elif _has_new_template(target.item, cron_job):
-            templates.append((target.item, cron_job))
+        # The next run of a CronJob always counts as new, even if its manifest is as before.
+        if target.difference != SAME and target.stored_cron_job is None:
+            templates.append((target.item, target.before))
+    cron_jobs = (
+        write for name, write in plan.sync.writes.items() if name.kind == CronJob.kind_name
+    )
+    templates += _changed_templates(cron_jobs, plan.before)
     templates += ((hook.item, None) for hook in plan.manifests.hooks)
     before = plan.before
     if nodes := plan.manifests.applied_objects.all(Node):
@@ -180,9 +184,15 @@ def _templates_of_workload(item: Object, snapshot: Snapshot) -> Iterator[Templat
                 yield source, source
 
 
-def _has_new_template(item: Object, old: Object | None) -> bool:
-    if old is None:
-        return True
-    return [template.spec for template in templates_of(item)] != [
-        template.spec for template in templates_of(old)
-    ]
+def _changed_templates(writes: Iterable[Write], cluster: Snapshot) -> Iterator[Template]:
+    """Yield the written objects whose later pods, such as a CronJob's, differ from the earlier."""
+    for write in writes:
+        old = write.before.typed_object
+        new = write.after.typed_object
+        old_run = workload_of_next_pods(old, cluster)
+        new_run = workload_of_next_pods(new, cluster)
+        if not (new and new_run):
+            continue
+        old_specs = [template.spec for template in old_run.templates] if old_run else None
+        if old_specs != [template.spec for template in new_run.templates]:
+            yield new, old

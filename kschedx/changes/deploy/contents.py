@@ -74,7 +74,9 @@ def _with_written_keys(
     write: Write, before: ConfigContents | None, *, replaces: bool
 ) -> ConfigContents:
     """Return the contents after a write, without regard to which keys are binary."""
-    if write.is_fully_compared and not replaces:
+    # The last manifest may be known although somebody has deleted the object since.
+    is_absent = before is not None and not before.exists
+    if write.is_fully_compared and not (replaces or is_absent):
         # The old version is known. Each of its keys is gone, unless the new version has it too.
         before = before or ConfigContents()
         old_keys = dict.fromkeys(data_keys_in(write.before.document), False)
@@ -83,7 +85,7 @@ def _with_written_keys(
     manifest = write.requested_object and write.requested_object.manifest
     keys = dict.fromkeys(data_keys_in(manifest), True)
     # An apply to an existing object removes the keys of the last apply, which are not known.
-    starts_empty = replaces or (before is not None and not before.exists)
+    starts_empty = replaces or is_absent
     # The empty key stands for unknown keys, such as those of `--from-file=FOLDER`.
     has_no_other_keys = starts_empty and "" not in keys and not may_get_more_keys(manifest)
     return ConfigContents(

@@ -28,9 +28,10 @@ from kschedx.changes.verdicts.risk import (
     certainty_verb,
 )
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
+from kschedx.model.api.node import Node
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.effect_reader import why_workload_failed
 
@@ -42,6 +43,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         *_stuck_rollouts(change),
         *_unfinished_workloads(change),
         *_stuck_commands(change),
+        *_daemons_that_cannot_start(change),
     )
     # A script may have a command whose effect is not simulated, and that could remove the cause.
     # All commands share one run, so the first one speaks for the script.
@@ -131,6 +133,30 @@ def _unfinished_workloads(change: ChangeResult) -> Iterator[Risk]:
         else:
             clause = f"{owner} would not get its pods"
         yield Risk(RiskCode.STUCK, ObjectName(*owner), clause, why.reason, rows=why.rows)
+
+
+def _daemons_that_cannot_start(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk for each DaemonSet that gains a node, where its pod lacks a ConfigMap or Secret.
+
+    That happens if a node loses a taint or gets a label. No Ready pod is lost, and nothing rolls
+    out, so no other risk shows it.
+    """
+    world = change.world
+    if not world.cannot_start:
+        return
+    initial = world.initial
+    rolled_out = {rollout.worst_run.owner for rollout in change.rollouts}
+    for live in world.store.pods.unready_or_terminating():
+        obstacle = world.cannot_start.get(live.uid)
+        owner = world.store.workload_of(live)
+        if not (obstacle and obstacle.missing_object and owner and is_one_per_node(live.pod)):
+            continue
+        old_node = initial.snapshot.get(Node, live.node)
+        is_node_changed = old_node not in (None, world.snapshot.get(Node, live.node))
+        had_pod = any(old.node == live.node for old in initial.store.pods_of_workload(owner))
+        if is_node_changed and not had_pod and owner not in rolled_out:
+            clause = f"the new pod of {owner} on {live.node} would not start"
+            yield Risk(RiskCode.STUCK, ObjectName(*owner), clause, obstacle.clause)
 
 
 def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:

@@ -1,0 +1,361 @@
+"""Whether the Secrets and ConfigMaps of running pods still exist, when their successors start."""
+
+import asyncio
+import copy
+import json
+from urllib.parse import urlsplit
+
+import pytest
+import yaml
+from mcp import Client
+
+from kschedx.cli.agents.mcp_tools import create_server
+from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
+from kschedx.cli.sources.rereading import Rereader
+from kschedx.input.live.access import ClusterAccess
+from kschedx.input.live.client import HttpResponse
+from tests.cli.judging_server import JudgingServer
+from tests.input.live.tls_server import write_kubeconfig
+from tests.judges.live import admission
+from tests.judges.live.admission import apply
+from tests.questions import ask, ask_about
+from tests.replay.simulate.clusters import daemon_set, deployment, node, pod
+from tests.screens import flat
+
+TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io"
+GONE = "it needs Secret db, which does not exist"
+RESTART = "kubectl rollout restart deploy/web"
+
+
+class TableServer(JudgingServer):
+    """Serves Secrets and ConfigMaps only as Tables. `fault` spoils the requests that it wants."""
+
+    def __init__(self, items, fault):
+        super().__init__(items, {})
+        self._fault = fault
+        self.tables = []
+
+    def get(self, path, **options):
+        url = urlsplit(path)
+        _, _, plural, *name = [*url.path.split("/")[3:], "", "", ""][:4]
+        if plural not in ("secrets", "configmaps"):
+            assert "secrets" not in path
+            return super().get(path, **options)
+        assert (options["accept"], url.query) == (TABLE, "includeObject=None")
+        request = f"{plural}/{name[0]}".rstrip("/")
+        self.tables.append(request)
+        if fault := self._fault(request):
+            return HttpResponse(fault[0], {"retry-after": "0"}, json.dumps(fault[1]).encode())
+        names = [i["metadata"]["name"] for i in self._items if f"{i['kind'].lower()}s" == plural]
+        rows = [{"cells": [each], "object": None} for each in names if name[0] in ("", each)]
+        if name[0] and not rows:
+            return HttpResponse(404, {}, b'{"kind": "Status"}')
+        return HttpResponse(200, {}, json.dumps({"kind": "Table", "rows": rows}).encode())
+
+
+def named(kind, name, version="v1", **fields):
+    return admission.named(kind, name, version, "default", **fields)
+
+
+def needing(items, *names, field="secretRef", **reference):
+    """Let the pod templates among the items take their variables from these objects."""
+    items = copy.deepcopy(items)
+    for item in items:
+        spec = item["spec"].get("template", item)["spec"]
+        spec["containers"][0]["envFrom"] = [{field: {"name": name, **reference}} for name in names]
+    return items
+
+
+def cluster(*names, **how):
+    web = needing(deployment("web", "1", "n1", "n2"), *(names or ["db"]), **how)
+    return [node("n1"), node("n2"), *web, *deployment("cache", "100m", "n1", "n2")]
+
+
+def web(image="app:2"):
+    item = named("Deployment", "web", "apps/v1", spec=cluster()[2]["spec"])
+    item["spec"]["template"]["spec"]["containers"][0]["image"] = image
+    return item
+
+
+DB = named("Secret", "db", stringData={"password": "x"})
+
+
+@pytest.fixture
+def serve(tmp_path, monkeypatch):
+    """A function that makes a stand-in with these objects the live cluster, and returns it."""
+    monkeypatch.chdir(tmp_path)
+    write_kubeconfig(tmp_path / "config", {"server": "https://127.0.0.1"}, {})
+    monkeypatch.setenv("KUBECONFIG", "config")
+    monkeypatch.setattr("kschedx.input.live.retries._delay", lambda *_: 0)
+    (tmp_path / "new.yaml").write_text(yaml.safe_dump(web()))
+    (tmp_path / "same.yaml").write_text(yaml.safe_dump(web("app:1")))
+    (tmp_path / "db.yaml").write_text(yaml.safe_dump_all([DB, node("n3")]))
+    (tmp_path / "both.yaml").write_text(yaml.safe_dump_all([DB, web()]))
+
+    def serve(items, fault=lambda _: None):
+        server = TableServer(items, fault)
+        monkeypatch.setattr(ClusterAccess, "connect", lambda _: server)
+        return server
+
+    return serve
+
+
+def said(*words):
+    answer = ask(words[0], "--context", "test", *words[1:])
+    return answer.code, flat(answer.out + answer.err)
+
+
+def forbidding(prefix):
+    return lambda request: request.startswith(prefix) and (403, {"kind": "Status"})
+
+
+NEW_PODS = {
+    "a restart": ("try", RESTART),
+    "a new image": ("try", apply(web())),
+    "a scale-up": ("try", "kubectl scale deploy/web --replicas=3"),
+    "a deleted pod": ("try", "kubectl delete pod web-old-0"),
+    "a taint": ("try", "kubectl taint node n1 a=b:NoExecute"),
+    "kubectl drain": ("try", "kubectl drain n1"),
+    "check": ("check", "new.yaml"),
+    "check with a base": ("check", "new.yaml", "--base", "same.yaml"),
+    "a rollout": ("simulate-upgrade", "deploy/web"),
+    "a rollout to a manifest": ("simulate-upgrade", "--to", "new.yaml"),
+    "all rollouts": ("simulate-upgrade", "--all"),
+    "the most replicas": ("simulate-upgrade", "deploy/web", "--replicas", "max"),
+    "a drain": ("simulate-drain", "n1"),
+    "each drain": ("simulate-drain", "--each"),
+    "a failure": ("simulate-failure", "n1"),
+    "each failure": ("simulate-failure",),
+}
+each_command = pytest.mark.parametrize("words", NEW_PODS.values(), ids=NEW_PODS)
+
+
+@each_command
+def test_new_pods_do_not_start_if_their_secret_is_gone(serve, words):
+    server = serve(cluster())
+    _, screen = said(*words)
+
+    assert "Secret db, which does not exist" in screen
+    assert not screen.startswith("OK")
+    assert server.tables == ["secrets/db"]
+
+
+@each_command
+def test_a_secret_that_exists_changes_nothing(serve, words):
+    server = serve([*cluster(), DB])
+    code, screen = said(*words)
+
+    assert code == 0
+    assert "Secret" not in screen
+    assert server.tables == ["secrets/db"]
+
+
+@each_command
+def test_a_forbidden_secret_is_assumed(serve, words):
+    serve(cluster(), forbidding("secrets"))
+    code, screen = said(*words)
+
+    assert code == 0
+    assert "that Secret default/db, which you may not read, still exists" in screen
+
+
+@each_command
+@pytest.mark.parametrize("fault", [(429, {}), (503, {}), (200, {"status": "ok"}), (200, DB)])
+def test_a_failed_request_is_no_answer(serve, words, fault):
+    serve([*cluster(), DB], lambda _: fault)
+    code, screen = said(*words)
+
+    assert code == 3
+    assert "/secrets/db" in screen
+
+
+@pytest.mark.parametrize("words", [("try", RESTART), ("check", "new.yaml")])
+def test_a_stuck_rollout_fails(serve, words):
+    serve(cluster())
+    code, screen = said(*words)
+
+    assert code == 1
+    assert "create secret generic db" in screen
+
+
+def test_a_drain_gets_the_fix_too(serve):
+    serve(cluster())
+
+    assert "create secret generic db" in said("simulate-drain", "n1")[1]
+
+
+def test_a_removed_taint_starts_pods_that_need_their_secret(serve):
+    tainted = node("n2") | {"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}]}}
+    server = serve([node("n1"), tainted, *needing(daemon_set("agent", "1", "n1"), "db")])
+    code, screen = said("try", "kubectl taint node n2 a-")
+
+    assert code == 1
+    assert "would not start. It needs Secret db, which does not exist" in screen
+    assert server.tables == ["secrets/db"]
+
+
+def test_a_waiting_pod_that_gets_a_node_needs_its_secret(serve):
+    tainted = node("n2") | {"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}]}}
+    items = deployment("web", "3", "n1", "n1")
+    items[-1] = pod("web-old-1", "3", owner=("ReplicaSet", "web-old"), labels={"app": "web"})
+    serve([node("n1"), tainted, *needing(items, "db")])
+
+    assert GONE in said("try", "kubectl taint node n2 a-")[1]
+
+
+def cron_job(image):
+    container = {"name": "c", "image": image, "envFrom": [{"secretRef": {"name": "db"}}]}
+    template = {"spec": {"restartPolicy": "Never", "containers": [container]}}
+    spec = {"schedule": "@daily", "jobTemplate": {"spec": {"template": template}}}
+    return named("CronJob", "report", "batch/v1", spec=spec)
+
+
+@pytest.mark.parametrize(("image", "code"), [("report:1", 0), ("report:2", 1)])
+def test_a_cron_job_is_asked_about_only_if_its_pods_change(serve, tmp_path, image, code):
+    serve([node("n1"), cron_job("report:1")])
+    (tmp_path / "report.yaml").write_text(yaml.safe_dump(cron_job(image)))
+
+    assert said("check", "report.yaml")[0] == code
+    assert said("try", "kubectl apply -f report.yaml")[0] == code
+
+
+HARMLESS = {
+    "the change applies it": ("try", apply(DB, web())),
+    "the script creates it first": ("try", f"{apply(DB, verb='create')}\n{RESTART}"),
+    "the script creates it afterwards": ("try", f"{RESTART}\n{apply(DB, verb='create')}"),
+    "it is only created": ("try", "kubectl create secret generic db --from-literal=password=x"),
+    "the manifests have it": ("check", "both.yaml"),
+    "the base has it too": ("check", "both.yaml", "--base", "both.yaml"),
+    "a what-if has it": ("try", "--with", "db.yaml", RESTART),
+}
+
+
+@pytest.mark.parametrize("words", HARMLESS.values(), ids=HARMLESS)
+def test_a_secret_that_the_change_brings_back_is_harmless(serve, words):
+    serve(cluster())
+    code, screen = said(*words)
+
+    assert (code, screen[:3]) == (0, "OK:")
+
+
+def test_a_patch_does_not_bring_a_secret_back(serve):
+    serve(cluster())
+    patch = """kubectl patch secret db -p '{"stringData":{"password":"y"}}'"""
+
+    assert said("try", f"{patch}\n{RESTART}")[1].startswith("Refused")
+
+
+@pytest.mark.parametrize(
+    ("items", "words"),
+    [
+        (cluster(optional=True), ("try", RESTART)),
+        (cluster(), ("try", "kubectl rollout restart deploy/cache")),
+        (cluster(), ("try", "kubectl scale deploy/web --replicas=1")),
+        (cluster(), ("try", "kubectl cordon n1")),
+        (cluster(), ("check", "same.yaml")),
+        (cluster(), ("why",)),
+        (cluster("kube-root-ca.crt", field="configMapRef"), ("try", RESTART)),
+    ],
+)
+def test_nothing_is_asked_unless_a_new_pod_requires_it(serve, items, words):
+    server = serve(items)
+
+    assert (said(*words)[0], server.tables) == (0, [])
+
+
+def test_a_new_reference_does_not_reveal_whether_a_secret_exists(serve):
+    server = serve([*cluster(), DB, named("Secret", "private")])
+    _, screen = said("try", apply(*needing([web()], "db", "private")))
+
+    assert screen.startswith("Not checked")
+    assert server.tables == ["secrets/db"]
+
+
+MANY = [f"s{number}" for number in range(8)]
+
+
+def test_the_first_forbidden_request_is_the_last_in_its_namespace(serve):
+    server = serve(cluster(*MANY), forbidding("secrets"))
+    _, screen = said("try", RESTART)
+
+    names = "Secret default/s0, Secret default/s1, Secret default/s2 and 5 more"
+    assert f"Assumes that {names}, which you may not read, still exist" in screen
+    assert server.tables == ["secrets/s0"]
+
+
+def test_config_maps_are_checked_for_a_user_who_may_read_no_secret(serve):
+    items = cluster()
+    for item in items[2:4]:
+        container = item["spec"]["template"]["spec"]["containers"][0]
+        container["envFrom"] = [{"secretRef": {"name": "db"}}, {"configMapRef": {"name": "mode"}}]
+    serve(items, forbidding("secrets"))
+
+    assert "it needs ConfigMap mode, which does not exist" in said("try", RESTART)[1]
+
+
+def test_many_objects_of_a_namespace_take_one_list(serve):
+    server = serve([*cluster(*MANY), *(named("Secret", name) for name in MANY[:-1])])
+
+    assert "it needs Secret s7, which does not exist" in said("simulate-drain", "--each")[1]
+    assert server.tables == ["secrets/s0", "secrets"]
+
+
+def test_the_right_to_get_is_enough_for_many_objects(serve):
+    items = [*cluster(*MANY), *(named("Secret", name) for name in MANY[:-1])]
+    serve(items, lambda request: request == "secrets" and (403, {"kind": "Status"}))
+
+    assert "it needs Secret s7, which does not exist" in said("try", RESTART)[1]
+
+
+@pytest.mark.parametrize(
+    ("tool", "arguments"),
+    [
+        ("try", {"commands": RESTART}),
+        ("try", {"commands": RESTART, "with_objects": json.dumps(node("n3"))}),
+        ("check", {"manifests": json.dumps(web())}),
+        ("simulate_upgrade", {"workload": "deploy/web"}),
+        ("drain", {"nodes": ["n1"]}),
+        ("failure", {"nodes": ["n1"]}),
+    ],
+)
+def test_the_tools_for_agents_ask_too(serve, tool, arguments):
+    serve(cluster())
+    reader = Rereader(Sources(context="test"), Display(quiet=True), AutoscalerOptions())
+
+    async def call():
+        async with Client(create_server(reader)) as client:
+            return (await client.call_tool(tool, arguments)).content[0].text
+
+    assert GONE in asyncio.run(call())
+
+
+ROOT_CA = named("ConfigMap", "kube-root-ca.crt", data={"ca.crt": "x"})
+MODE = named("ConfigMap", "mode", data={"a": "b"})
+
+
+@pytest.mark.parametrize(
+    "name", ["a restart", "a scale-up", "a drain", "each drain", "all rollouts"]
+)
+@pytest.mark.parametrize(
+    ("config_maps", "is_gone"),
+    [
+        ([ROOT_CA], True),
+        ([ROOT_CA, MODE], False),
+        ([named("ConfigMap", "other")], False),
+        ([admission.named("ConfigMap", "kube-root-ca.crt", namespace="other")], False),
+    ],
+)
+def test_a_dump_with_all_config_maps_outranks_a_ready_pod(tmp_path, name, config_maps, is_gone):
+    items = [*cluster("mode", field="configMapRef"), *config_maps]
+    (tmp_path / "dump.json").write_text(json.dumps({"kind": "List", "items": items}))
+    command, *words = NEW_PODS[name]
+    answer = ask(command, "-f", str(tmp_path / "dump.json"), "--complete", *words)
+
+    assert ("ConfigMap mode, which does not exist" in flat(answer.out)) is is_gone
+    assert answer.out.startswith("OK") is not is_gone
+
+
+def test_a_dump_with_all_config_maps_shows_nothing_about_secrets(tmp_path):
+    items = [*cluster(), ROOT_CA, named("Secret", "other")]
+
+    assert ask_about(tmp_path, items, "simulate-drain", "n1").out.startswith("OK")

@@ -1,0 +1,273 @@
+"""What passes between kschedx and a real API server when it asks about Secrets.
+
+A proxy records every request and reply. Those of Helm, which reads its releases, are left out.
+"""
+
+import base64
+import gzip
+import http.client
+import json
+import os
+import shutil
+import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+from typing import NamedTuple
+from urllib.parse import parse_qs, urlsplit
+
+import pytest
+import yaml
+
+from tests.input.repository.trees import write
+from tests.judges.live.admission import apply, deployment, named
+from tests.judges.live.control_plane import ADMIN, Api, ControlPlane, trusting, write_kubeconfig
+from tests.judges.live.faulty_proxy import Quiet
+from tests.judges.live.machines import Machines
+from tests.questions import ask
+from tests.screens import flat
+
+PASSWORD = "correct-horse-battery"
+CONTENT = PASSWORD.encode(), base64.b64encode(PASSWORD.encode()), b"last-applied-configuration"
+TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io"
+RESTART = "kubectl rollout restart deploy/web -n shop"
+MANY = [f"part-{number}" for number in range(7)]
+
+
+class Exchange(NamedTuple):
+    path: str
+    accept: str
+    status: int
+    body: bytes
+
+    @property
+    def is_for_secrets(self):
+        return "secrets" in urlsplit(self.path).path.split("/")
+
+
+class Recorder(BaseHTTPRequestHandler):
+    """Passes GET requests on, with the token of its server. Any other method gets a 501."""
+
+    protocol_version = "HTTP/1.1"
+
+    def do_GET(self):
+        proxy = self.server
+        headers = {name: self.headers[name] for name in ("Accept", "Accept-Encoding")}
+        headers = {name: value for name, value in headers.items() if value}
+        headers["Authorization"] = f"Bearer {proxy.token}"
+        connection = http.client.HTTPSConnection(proxy.upstream, context=trusting(), timeout=60)
+        try:
+            connection.request("GET", self.path, headers=headers)
+            reply = connection.getresponse()
+            body = reply.read()
+        finally:
+            connection.close()
+        if reply.getheader("Content-Encoding") == "gzip":
+            body = gzip.decompress(body)
+        if not self.headers["User-Agent"].startswith("Helm"):
+            proxy.exchanges.append(Exchange(self.path, self.headers["Accept"], reply.status, body))
+        self.send_response(reply.status)
+        self.send_header("Content-Type", reply.getheader("Content-Type"))
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+def secret(name):
+    return named("Secret", name, stringData={"password": PASSWORD})
+
+
+def needing(name, *secrets, image="app:1"):
+    sources = [{"secretRef": {"name": each}} for each in secrets]
+    return deployment(name, image=image, container={"envFrom": sources})
+
+
+class Shop:
+    """A cluster whose Deployment web needs the Secret db, and the proxy in front of it."""
+
+    def __init__(self, plane, folder, kubectl, proxy):
+        self.folder, self.proxy = folder, proxy
+        path = f"{Path(kubectl).parent}{os.pathsep}{os.environ['PATH']}"
+        self._env = {"PATH": path, "HOME": folder, "KUBECONFIG": plane.kubeconfig}
+
+    def run(self, script, *, check=True):
+        return subprocess.run(
+            ["bash", "-ec", script],
+            env=self._env,
+            cwd=self.folder,
+            capture_output=True,
+            check=check,
+        )
+
+    def ask(self, command, *words, token=ADMIN):
+        """Return the exit code, the screen and the requests for Secrets, which leak nothing."""
+        self.proxy.token = token
+        self.proxy.exchanges = exchanges = []
+        said = ask(command, *words)
+        for_secrets = [each for each in exchanges if each.is_for_secrets]
+        for each in for_secrets:
+            assert each.accept == TABLE
+            assert parse_qs(urlsplit(each.path).query) == {"includeObject": ["None"]}
+            assert json.loads(each.body)["kind"] == ("Table" if each.status == 200 else "Status")
+            assert not any(form in each.body for form in CONTENT)
+        assert not any(form in each.body for each in exchanges for form in CONTENT[:2])
+        self.proxy.totals.append((len(exchanges), len(for_secrets)))
+        return said.code, flat(said.out + said.err), for_secrets
+
+
+@pytest.fixture(scope="module")
+def cluster(binaries, kubectl, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("secrets")
+    with ControlPlane(binaries, folder, controllers=True, users={"gate": "gate"}) as plane:
+        proxy = Quiet(("127.0.0.1", 0), Recorder)
+        proxy.upstream, proxy.totals = urlsplit(plane.server).netloc, []
+        write_kubeconfig(folder / "proxied", f"http://127.0.0.1:{proxy.server_port}", {}, {})
+        done, machines = threading.Event(), Machines(Api(plane.server))
+
+        def act():
+            while not done.wait(0.1):
+                machines.act()
+
+        threads = threading.Thread(target=act), threading.Thread(target=proxy.serve_forever)
+        for thread in threads:
+            thread.start()
+        try:
+            yield populated(Shop(plane, folder, kubectl, proxy), plane)
+            requests, for_secrets = map(sum, zip((0, 0), *proxy.totals, strict=True))
+            print(f"{len(proxy.totals)} commands, {requests} requests, {for_secrets} for Secrets")
+        finally:
+            done.set()
+            proxy.shutdown()
+            proxy.server_close()
+            for thread in threads:
+                thread.join()
+            machines.api.close()
+
+
+def populated(shop, plane):
+    room = {"cpu": "4", "memory": "8Gi", "pods": "30"}
+    status = {"capacity": room, "conditions": [{"type": "Ready", "status": "True"}]}
+    for name in "ab":
+        metadata = {"name": name, "labels": {"kubernetes.io/hostname": name}}
+        plane.api.create("/api/v1/nodes", {"metadata": metadata, "status": status})
+    shop.run("kubectl taint node --all node.kubernetes.io/not-ready-\nkubectl create ns shop")
+    # A client-side apply copies the values into an annotation of each Secret.
+    shop.run(apply(*map(secret, ("db", *MANY)), needing("web", "db"), needing("parts", *MANY)))
+    shop.run("kubectl rollout status deploy -n shop --timeout=90s")
+    (shop.folder / "rbac.yaml").write_text(ask("rbac").out)
+    shop.run("kubectl apply -f rbac.yaml")
+    shop.run("kubectl create clusterrolebinding gate --clusterrole=kschedx --user=gate")
+    files = {"db.yaml": secret("db"), "web.yaml": needing("web", "db", image="app:2")}
+    write({shop.folder / name: yaml.safe_dump(item) for name, item in files.items()})
+    return shop
+
+
+@pytest.fixture
+def shop(cluster, monkeypatch):
+    monkeypatch.chdir(cluster.folder)
+    monkeypatch.setenv("KUBECONFIG", "proxied")
+    return cluster
+
+
+NEW_PODS = {
+    "a restart": ("try", RESTART),
+    "a scale-up": ("try", "kubectl scale deploy/web -n shop --replicas=3"),
+    "a drain in a script": ("try", "kubectl drain a"),
+    "check": ("check", "web.yaml"),
+    "a rollout": ("simulate-upgrade", "deploy/web", "-n", "shop"),
+    "all rollouts": ("simulate-upgrade", "--all"),
+    "a drain": ("simulate-drain", "a"),
+    "each drain": ("simulate-drain", "--each"),
+    "a failure": ("simulate-failure", "a"),
+}
+ABOUT_A_SECRET = {
+    "apply": ("try", "kubectl apply -f db.yaml"),
+    "a server-side apply": ("try", "kubectl apply --server-side -f db.yaml"),
+    "create": ("try", "kubectl create secret generic db -n shop --from-literal=a=b"),
+    "replace": ("try", "kubectl replace -f db.yaml"),
+    "patch": ("try", """kubectl patch secret db -n shop -p '{"data":{"password":null}}'"""),
+    "label": ("try", "kubectl label secret db -n shop a=b"),
+    "delete": ("try", "kubectl delete secret db -n shop"),
+    "delete all": ("try", "kubectl delete secret --all -n shop"),
+    "delete its namespace": ("try", "kubectl delete namespace shop"),
+    "check": ("check", "db.yaml", "web.yaml"),
+    "check a pruning": ("check", "web.yaml", "--base", "db.yaml", "--prune"),
+    "why": ("why", "secret/db", "-n", "shop"),
+    "snapshot": ("snapshot", "saved.json"),
+}
+
+
+def test_the_proxy_would_see_content_in_the_metadata(shop):
+    shop.proxy.token, shop.proxy.exchanges = ADMIN, []
+    connection = http.client.HTTPConnection("127.0.0.1", shop.proxy.server_port)
+    headers = {"Accept": TABLE, "User-Agent": "test"}
+    connection.request("GET", "/api/v1/namespaces/shop/secrets/db", headers=headers)
+    connection.getresponse().read()
+    connection.close()
+
+    assert PASSWORD.encode() in shop.proxy.exchanges[0].body
+
+
+@pytest.mark.parametrize("words", NEW_PODS.values(), ids=NEW_PODS)
+def test_a_command_with_new_pods_asks_only_for_tables(shop, words):
+    _, screen, requests = shop.ask(*words)
+
+    assert "Secret" not in screen
+    assert 1 <= len(requests) <= 2
+    assert {each.status for each in requests} == {200}
+
+
+@pytest.mark.parametrize("words", ABOUT_A_SECRET.values(), ids=ABOUT_A_SECRET)
+def test_a_command_about_a_secret_gets_no_content(shop, words):
+    _, screen, requests = shop.ask(*words)
+
+    assert "internal" not in screen
+    assert len(requests) <= 1
+
+
+def test_the_role_of_kschedx_gets_one_refusal(shop):
+    code, screen, requests = shop.ask("try", "kubectl rollout restart deploy -n shop", token="gate")
+
+    assert (code, [each.status for each in requests]) == (0, [403])
+    assert "and 5 more, which you may not read, still exist" in screen
+
+
+def test_a_restart_is_stuck_without_the_secret_as_it_then_is(shop):
+    assert shop.ask("try", RESTART)[1].startswith("OK")
+    shop.run("kubectl delete secret db -n shop")
+    try:
+        for words in NEW_PODS.values():
+            assert "Secret db, which does not exist" in shop.ask(*words)[1], words
+        assert shop.ask("try", RESTART)[0] == shop.ask("check", "web.yaml")[0] == 1
+        assert shop.ask("try", f"kubectl create -f db.yaml\n{RESTART}")[1].startswith("OK")
+
+        shop.run(RESTART)
+        waited = shop.run("kubectl rollout status deploy/web -n shop --timeout=5s", check=False)
+        assert waited.returncode
+    finally:
+        shop.run("kubectl apply -f db.yaml")
+        shop.run("kubectl rollout status deploy/web -n shop --timeout=90s")
+
+
+@pytest.mark.skipif(not shutil.which("helm"), reason="helm is not installed")
+def test_helm_brings_back_only_the_secret_of_its_release(shop):
+    workload = needing("app", "own", "foreign", image="app:TAG")
+    manifests = yaml.safe_dump_all([secret("own"), workload]).replace("TAG", "{{ .Values.tag }}")
+    chart = {
+        "app/Chart.yaml": "{apiVersion: v2, name: app, version: 1.0.0}",
+        "app/values.yaml": "tag: 1",
+        "app/templates/all.yaml": manifests,
+    }
+    write(chart)
+    shop.run(apply(secret("foreign")))
+    shop.run("helm install app ./app -n shop\nkubectl rollout status deploy/app -n shop")
+    upgrade = "try", "helm upgrade app ./app -n shop --set tag=2"
+
+    shop.run("kubectl delete secret own -n shop")
+    assert shop.ask(*upgrade)[1].startswith("OK")
+    shop.run("kubectl delete secret foreign -n shop")
+    code, screen, _ = shop.ask(*upgrade)
+    assert (code, "it needs Secret foreign, which does not exist" in screen) == (1, True)
