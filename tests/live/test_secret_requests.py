@@ -137,7 +137,8 @@ def cluster(binaries, kubectl, tmp_path_factory):
         try:
             yield populated(Shop(plane, folder, kubectl, proxy), plane)
             requests, for_secrets = map(sum, zip((0, 0), *proxy.totals, strict=True))
-            print(f"{len(proxy.totals)} commands, {requests} requests, {for_secrets} for Secrets")
+            counts = f"{len(proxy.totals)} commands, {requests} requests, {for_secrets} for Secrets"
+            print(counts)  # noqa: T201 - `pytest -s` shows it
         finally:
             done.set()
             proxy.shutdown()
