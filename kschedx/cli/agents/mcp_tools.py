@@ -13,7 +13,6 @@ from collections.abc import Callable, Sequence
 from typing import Annotated, Final, Literal, NamedTuple
 
 from mcp.server import MCPServer
-from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import ToolAnnotations
 from pydantic import Field
 
@@ -35,12 +34,12 @@ from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.answers.rollouts.upgrade_target import simulate_change, writes_of_change
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.base.words import printable
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl.reader import Readers, Script
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
+from kschedx.cli.agents.mcp_errors import require_reads_for_tool, tool_error
 from kschedx.cli.agents.mcp_parameters import (
     AS_KUBECTL,
     AddNodes,
@@ -52,7 +51,6 @@ from kschedx.cli.agents.mcp_parameters import (
     WithObjects,
     WithoutObjects,
 )
-from kschedx.cli.agents.mcp_reads import require_reads_for_tool
 from kschedx.cli.agents.mcp_server import INSTRUCTIONS, UNTRUSTED_DATA_WARNING, StrictServer
 from kschedx.cli.arguments.workload_edits import WorkloadEdits
 from kschedx.cli.commands.simulate_drain import resolve_node_names
@@ -492,8 +490,7 @@ class Tools:
                     return render_brief(report, self._cluster.source, what_if_note)
                 return render_proof(report, proof)
             except KschedxError as error:
-                text = "\n".join(map(_message_with_hint, (error, *error.parts)))
-                raise ToolError(f"error[{error.code}]: {text}") from None
+                raise tool_error(error) from None
 
     def _cache_report(self, key: object, report: BriefReport) -> None:
         """Store the report as the newest one, and drop the oldest if the cache is too large."""
@@ -556,11 +553,6 @@ class Tools:
             self._last_read = replace(snapshot, context_namespace=default_namespace), setup
             self._read_at = time.monotonic()
         return self._last_read
-
-
-def _message_with_hint(error: KschedxError) -> str:
-    hint = f" (hint: {error.hint})" if error.hint is not None else ""
-    return printable(f"{error.message}{hint}")
 
 
 def create_server(

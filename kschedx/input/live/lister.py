@@ -328,8 +328,8 @@ class Lister(RetryingReader):
         except UnreadableError as error:
             return ListResult(kind, None, str(error), namespace)
         except (ExpiredError, KschedxError) as error:
-            has_type = kind.type_or_deferred is not OtherObject
-            self._record_failure(kind.name if has_type else f"{kind.kind}.{kind.groups[0]}", error)
+            if kind.type_or_deferred is not OtherObject:  # an unknown kind only explains a risk
+                self._record_failure(kind.name, error)
             return ListResult(kind, None, LIST_FAILED, namespace)
 
     def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:

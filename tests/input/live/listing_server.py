@@ -65,6 +65,8 @@ class ListingServer:
     def get(self, path: str, **options: object) -> HttpResponse:
         self.asked.append(unquote(path))
         place, _, query = path.partition("?")
+        if "/secrets" in place or "/configmaps/" in place:  # the role of kschedx allows neither
+            return HttpResponse(403, {}, b"{}")
         if not (found := LIST.fullmatch(place)):
             body = self._discovery() if place == "/apis" else {"gitVersion": "v1.35.4"}
             return HttpResponse(200, {}, json.dumps(body).encode())

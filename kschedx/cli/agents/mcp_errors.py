@@ -1,18 +1,33 @@
-"""Gives an agent an error in place of an answer that may rest on a read that has failed.
+"""The errors that an agent gets in place of an answer, such as after a read that has failed.
 
 An agent acts on any answer, so the tools are as strict as the commands are with `--exit-code`.
 """
+
+from mcp.server.mcpserver.exceptions import ToolError
 
 from kschedx.answers.question.failed_reads import (
     require_reads_for_all_clear,
     require_reads_for_report,
 )
+from kschedx.base.errors import KschedxError
+from kschedx.base.words import printable
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.brief import BriefReport
 from kschedx.output.reports.check import CheckReport
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.simulation import SimulationReport
 from kschedx.output.reports.upgrade import RolloutList
+
+
+def tool_error(error: KschedxError) -> ToolError:
+    """Return the error for an agent, with the code, the message and the hint."""
+    text = "\n".join(map(_message_with_hint, (error, *error.parts)))
+    return ToolError(f"error[{error.code}]: {text}")
+
+
+def _message_with_hint(error: KschedxError) -> str:
+    hint = f" (hint: {error.hint})" if error.hint is not None else ""
+    return printable(f"{error.message}{hint}")
 
 
 def require_reads_for_tool(snapshot: Snapshot, report: BriefReport) -> None:
