@@ -20,7 +20,7 @@ from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.ecosystem.karpenter import NODE_POOL
-from kschedx.model.snapshot.kinds import DEVICE_KINDS
+from kschedx.model.snapshot.kinds import DEVICE_KINDS, kind_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import SOME_NODE
 
@@ -81,6 +81,25 @@ def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
     return replace(
         snapshot, unreadable_kinds=snapshot.unreadable_kinds | {kind.name for kind in DEVICE_KINDS}
     )
+
+
+def mark_owners_unread(snapshot: Snapshot) -> Snapshot:
+    """Take back the claim to be complete for each kind that controls pods, but has no object.
+
+    With `--complete`, a file from kubectl would otherwise prove that no CloneSet exists, although
+    it has the running pods of one.
+    """
+    if not snapshot.complete:
+        return snapshot
+    owned = (*snapshot.all(Pod).values(), *snapshot.all(ReplicaSet).values())
+    owners = {
+        (owner.api_version, owner.kind)
+        for item in owned
+        if (owner := item.metadata.controller) and not item.metadata.deletion_timestamp
+    }
+    owner_kinds = filter(None, (kind_of(*owner) for owner in owners))
+    missing = {kind.name for kind in owner_kinds if not snapshot.all(kind.type)}
+    return replace(snapshot, unrequested_kinds=snapshot.unrequested_kinds | missing)
 
 
 def describe_missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
