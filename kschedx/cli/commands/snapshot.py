@@ -31,8 +31,8 @@ def snapshot(
         str,
         typer.Argument(
             metavar="FILE",
-            help="The file to write. It is compressed if its name ends in .gz. Use - for standard "
-            "output.",
+            help="The file to write. Only an earlier snapshot is replaced. It is compressed if its "
+            "name ends in .gz. Use - for standard output.",
         ),
     ],
     *,
@@ -85,6 +85,10 @@ def snapshot(
     """
     if redact and with_messages:
         raise UsageError("options-contradict", "--with-messages cannot be used with --redact")
+    from kschedx.input.files.save import require_replaceable, write_snapshot_file
+
+    if file != STDOUT:
+        require_replaceable(Path(file), "snapshot")
     cluster, setup = read_cluster_and_setup(
         sources,
         display,
@@ -95,7 +99,6 @@ def snapshot(
     )
     from kschedx.answers.question.failed_reads import require_reads_for_any_question
     from kschedx.answers.take_snapshot import take_snapshot
-    from kschedx.input.files.save import write_snapshot_file
     from kschedx.output.render.text.snapshot import render_snapshot
 
     require_reads_for_any_question(cluster)

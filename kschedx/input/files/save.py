@@ -2,7 +2,8 @@
 
 This is the file of `kschedx snapshot`, which a user may share with others. So `trim_snapshot` keeps
 only the fields on an allow-list: those that affect scheduling. `encode_snapshot` turns the result
-into JSON, and `write_snapshot_file` stores that.
+into JSON, and `write_snapshot_file` stores that. `require_replaceable` first makes sure that no
+other file is lost.
 """
 
 from __future__ import annotations
@@ -10,14 +11,16 @@ from __future__ import annotations
 import gzip
 import os
 import re
+import zlib
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import IO, Final
+from typing import IO, Final, Literal
 
 import msgspec
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import printable_json
 from kschedx.input.files import tables
@@ -47,6 +50,14 @@ from kschedx.model.snapshot.texts import TextCategory
 
 LARGE_PODS: Final = 10_000
 """Number of pods above which a snapshot is saved in the compact table format."""
+_START_BYTES: Final = 1024
+_START_OF_OWN_FILE: Final = {
+    "snapshot": lazy_compile(
+        r"\W*\{\W+apiVersion\W+v1\W+kind\W+List\W+metadata\W+annotations\W+kschedx\.io/"
+    ),
+    "baseline": lazy_compile(r"\W*apiVersion\W+kschedx\.io/v1\W+kind\W+CheckBaseline\b"),
+}
+"""How the files begin that kschedx writes, also after a formatter has changed their spacing."""
 
 
 def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapshot:
@@ -168,6 +179,30 @@ def with_short_digests(snapshot: Snapshot) -> Snapshot:
         return name if name in used or is_ambiguous else short_names[name]
 
     return snapshot.with_objects(map(Rewriter({TextCategory.IMAGE: shorten}), nodes))
+
+
+def require_replaceable(path: Path, what: Literal["snapshot", "baseline"]) -> None:
+    """Raise KschedxError if `path` is a file with other content than an earlier `what`.
+
+    The slip is easy, since other commands take their input where `snapshot` takes its output.
+    """
+    try:
+        if not path.is_file() or not path.stat().st_size:  # mktemp makes an empty file
+            return
+        with path.open("rb") as stream:
+            start = stream.read(_START_BYTES)
+        if start.startswith(b"\x1f\x8b"):
+            with gzip.open(path) as unpacked:
+                start = unpacked.read(_START_BYTES)
+    except (OSError, EOFError, zlib.error):
+        start = b""
+    # Without the zero bytes, UTF-16 reads like ASCII. PowerShell redirects output in that form.
+    if not _START_OF_OWN_FILE[what].match(start.replace(b"\0", b"").decode("ascii", "ignore")):
+        raise KschedxError(
+            "not-written",
+            f"{path}: exists and is no {what} of kschedx, so it is not replaced",
+            hint=f"name another file for the {what}, or delete this one first",
+        )
 
 
 def write_snapshot_file(parts: Iterable[bytes], path: Path) -> int:
