@@ -79,6 +79,7 @@ _KSCHEDX_ANNOTATION: Final = lazy_compile(r"kschedx\.io/")
 If a List has such an annotation, kschedx saved it. The objects in that List then lack some of their
 fields.
 """
+_UTC_MINUTE: Final = lazy_compile(r"(?a)(\d{4}-\d\d-\d\d)T(\d\d:\d\d):[\d.]+Z")
 _VERSION: Final = lazy_compile(r"v?(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?")
 
 
@@ -121,6 +122,8 @@ class SnapshotBuilder:
         In a dump, unquoted YAML values in string fields are read as strings. For example, 1.10
         becomes "1.10".
         """
+        self.takes_cut_off = False
+        """Whether a file that lacks its end gets a warning, and is not refused."""
         self.keeps_unread = False
         """Whether to keep the objects of kinds that kschedx has no type for.
 
@@ -138,10 +141,16 @@ class SnapshotBuilder:
         self._skipped[kind] += 1
 
     def mark_cut_off(self, source: Source, sign: str) -> None:
-        """Record that a file lacks its end. `sign` tells the user what shows this."""
+        """Record that a file lacks its end. `sign` tells the user what shows this.
+
+        Raises KschedxError unless `takes_cut_off` is set, since the lost objects may show a risk.
+        """
+        problem = f"{printable(source.file)} seems to be cut off: {sign}"
+        if not self.takes_cut_off:
+            hint = "save it again. If it is whole, add the line that should end it"
+            raise KschedxError("cut-off", problem, hint=hint)
         self._cut_off_warnings.append(
-            f"{printable(source.file)} seems to be cut off: {sign}. "
-            "Objects may be missing, so the answer may be wrong"
+            f"{problem}. Objects may be missing, so the answer may be wrong"
         )
 
     def add_unknown_kind(
@@ -440,6 +449,7 @@ class SnapshotBuilder:
             unrequested_kinds=frozenset() if complete else self._kinds_not_asked_for(),
             version=annotations.get(VERSION) or self._newest_kubelet(),
             taken_at=annotations.get(TAKEN_AT),
+            saved_on=_format_time(annotations.get(TAKEN_AT, "")),
             redacted=annotations.get(REDACTED) == "true",
             may_lack_fields=is_saved,
             lacks_history=is_saved and HISTORY not in annotations,
@@ -491,6 +501,12 @@ class SnapshotBuilder:
             return None
         _, newest = max(parsed)
         return newest
+
+
+def _format_time(timestamp: str) -> str | None:
+    """Return a timestamp as "2026-03-01 at 12:25 UTC"; None if it is not valid."""
+    match = _UTC_MINUTE.fullmatch(timestamp)
+    return match and f"{match[1]} at {match[2]} UTC"
 
 
 def _format_counts(count_by_kind: Mapping[str, int]) -> str:

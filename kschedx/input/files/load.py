@@ -32,6 +32,7 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     namespace: str | None = None,
     on_read: OnRead = lambda _: None,
     keeps_unread: bool = False,
+    takes_cut_off: bool = False,
 ) -> Snapshot:
     """Read the objects in files into a Snapshot, without defaults or admission.
 
@@ -44,7 +45,7 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
 
     `namespace` is the default for objects in pasted text, such as the output of `kubectl get pods`.
     With `keeps_unread`, the objects of all kinds that kschedx has no type for are kept, and not
-    only ConfigMaps and Secrets.
+    only ConfigMaps and Secrets. A file that lacks its end is refused, except with `takes_cut_off`.
 
     Raises KschedxError if there is no object to read.
     """
@@ -57,6 +58,7 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     builder = SnapshotBuilder(added_to or DEFAULT_NAMESPACE)
     builder.reads_dumps = added_to is None
     builder.keeps_unread = keeps_unread
+    builder.takes_cut_off = takes_cut_off
     reader = DocumentReader(builder, added_to or namespace or DEFAULT_NAMESPACE, max_bytes)
     for source in sources:
         builder.table_limit = ByteBudget(max_bytes)
@@ -66,6 +68,7 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
             for document in load_documents(source, max_bytes, on_read=on_read):
                 reader.read(document)
     snapshot = coverage.mark_devices_unread(reader.snapshot(complete=complete))
+    snapshot = coverage.mark_owners_unread(snapshot)
 
     # Metrics alone are of use only as an addition to another snapshot.
     has_objects = any(

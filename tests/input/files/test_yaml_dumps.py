@@ -170,5 +170,5 @@ def test_a_list_without_its_end_gets_a_note(tail, count, long_bytes, tmp_path, m
     path.write_text(f"{HEAD}- apiVersion: v1\n  kind: Node\n  metadata:\n    name: n1\n{tail}")
 
     for added_to in (None, "prod"):  # as -f and --with read it
-        notes = read_files([str(path)], added_to=added_to).notes
+        notes = read_files([str(path)], added_to=added_to, takes_cut_off=True).notes
         assert sum(note.startswith(f"{path} seems to be cut off") for note in notes) == count

@@ -6,7 +6,6 @@ import pytest
 
 from kschedx.input.files.load import read_files
 from kschedx.model.api.pod import Pod
-from tests.loading import read_text
 
 START = b"==== START logs for container app of pod default/a ====\n"
 END = b"==== END logs for container app of pod default/a ====\n"
@@ -26,8 +25,11 @@ def pods(name):
         (b"", START + b"half a li", True),
     ],
 )
-def test_all_lists_are_read(log, tail, cut_off):
-    read = read_text(pods("a") + START + log + END + pods("b") + tail)
+def test_all_lists_are_read(log, tail, cut_off, tmp_path):
+    path = tmp_path / "dump.txt"
+    path.write_bytes(pods("a") + START + log + END + pods("b") + tail)
+
+    read = read_files([str(path)], takes_cut_off=True)
 
     assert list(read.all(Pod)) == ["default/a", "default/b"]
     assert any("cut off" in warning for warning in read.warnings) == cut_off

@@ -1,0 +1,73 @@
+"""kschedx replaces only the files that it wrote, and says how old a snapshot is."""
+
+import gzip
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.changes.detection.manifests import saved
+from tests.questions import ask
+from tests.unread.changes import CHANGES
+
+SNAPSHOT = ("snapshot", "-f", "example:shop")
+BASELINE = ("check", "new.json", "--no-cluster", "--write-baseline")
+FOREIGN = {
+    "web.yaml": b"apiVersion: apps/v1\nkind: Deployment\n",
+    "dump.json": b'{"apiVersion":"v1","kind":"List","metadata":{},"items":[]}',
+    "dump.json.gz": gzip.compress(b'{"apiVersion":"v1","items":[]}', mtime=0),
+    "broken.gz": b"\x1f\x8b\x08",
+    "notes.md": b"kind: CheckBaseline and kschedx.io/unread are words of kschedx",
+}
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    saved(tmp_path, *CHANGES["deploy beyond a quota"].manifests, name="new.json")
+
+
+@pytest.mark.parametrize("command", [SNAPSHOT, BASELINE], ids=["snapshot", "baseline"])
+@pytest.mark.parametrize("name", FOREIGN)
+def test_another_file_is_kept_also_behind_a_link(command, name):
+    Path(name).write_bytes(FOREIGN[name])
+    Path("link").symlink_to(name)
+
+    for path in (name, "link"):
+        code, _, err = ask(*command, path)
+        assert (code, f"{path}: exists" in err) == (3, True)
+    assert Path(name).read_bytes() == FOREIGN[name]
+
+
+@pytest.mark.parametrize("command", [SNAPSHOT, BASELINE], ids=["snapshot", "baseline"])
+def test_an_empty_file_and_an_earlier_one_are_replaced(command):
+    for name in ("own.json.gz", "own.json"):
+        Path(name).touch()
+        assert [ask(*command, name).code for _ in range(2)] == [0, 0]
+
+    reformatted = json.dumps(json.loads(Path("own.json").read_text()), indent=4)
+    Path("own.json").write_text(reformatted, encoding="utf-16")
+    assert ask(*command, "own.json").code == 0
+
+
+def test_a_snapshot_and_a_baseline_do_not_replace_each_other():
+    ask(*SNAPSHOT, "cluster.json")
+    ask(*BASELINE, "accepted.json")
+
+    assert ask(*SNAPSHOT, "accepted.json").code == ask(*BASELINE, "cluster.json").code == 3
+
+
+@pytest.mark.parametrize(
+    "question",
+    ["why", "simulate-drain node-1 -o html", "check new.json", "check new.json -o markdown"],
+)
+def test_an_answer_says_when_its_snapshot_was_saved(question):
+    ask(*SNAPSHOT, "shop.json")
+
+    answer = ask(*question.split(), "-f", "shop.json")
+
+    assert "Read from shop.json, saved on 2026-12-20 at 10:00 UTC." in answer.out
+
+
+def test_a_bundled_example_has_no_date():
+    assert "saved on" not in ask("why", "-f", "example:shop").out
