@@ -46,6 +46,7 @@ SNAPSHOTS = {
     "12b08a36/conditions.json": ("12b08a36/conditions.json", 1),
     "e9ed7ccc/scaler.json": ("e9ed7ccc/scaler.json", 1),
     "c8b82829/revisions.json": ("c8b82829/revisions.json", 1),
+    "2d5d63e13/policies.json": ("2d5d63e13/policies.json", 0),
 }
 
 
@@ -209,7 +210,9 @@ def test_ports_restarts_and_policies_of_an_old_snapshot_are_read(
 ) -> None:
     file = str(FOLDER / "2425711b" / "services.json")
 
-    assert run(["try", "-f", file, "--no-fixes", "-o", "json", f"kubectl -n prod {command}"]) == 0
+    code = run(["try", "-f", file, "--no-fixes", "-o", "json", f"kubectl -n prod {command}"])
+
+    assert code == (1 if found == "no-endpoints" else 0)
     assert found in capsys.readouterr().out
 
 
@@ -226,3 +229,19 @@ def test_digests_of_an_old_snapshot_still_show_a_rollback(capsys) -> None:
 
     assert run(["try", "-f", str(folder / "revisions.json"), "-o", "json", command]) == 0
     assert json.loads(capsys.readouterr().out)["assessment"]["verdict"] == "ok"
+
+
+@pytest.mark.parametrize(
+    ("command", "verdict"),
+    [
+        ("set image deploy/web app=other.example/app:1", "not-checked"),
+        ("set env deploy/web A=b", "ok"),
+    ],
+)
+def test_an_old_snapshot_shows_which_fields_a_policy_reads(
+    command: str, verdict: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file = str(FOLDER / "2d5d63e13" / "policies.json")
+
+    assert run(["try", "-f", file, "-o", "json", f"kubectl -n prod {command}"]) == 0
+    assert json.loads(capsys.readouterr().out)["assessment"]["verdict"] == verdict
