@@ -16,7 +16,7 @@ from kschedx.model.api.lease import Lease
 from kschedx.model.api.optional import KUEUE_WORKLOAD, POD_GROUP
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.events import workloads_lacking_pods
-from kschedx.model.snapshot.kinds import BY_NAME, POD_OWNERS
+from kschedx.model.snapshot.kinds import BY_NAME, POD_OWNERS, kind_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:
@@ -37,13 +37,15 @@ def _require_reads_for_change(snapshot: Snapshot, assessment: "Assessment") -> N
     An unread kind that could show a risk is a doubt, so an OK stands. So does a verdict that stops
     the change without any doubt.
     """
-    from kschedx.changes.verdicts.risk import DoubtCode, Verdict
+    from kschedx.changes.verdicts.risk import Verdict
 
-    has_doubt = bool(assessment.doubts)
-    lacks_input = any(doubt.code is DoubtCode.NOT_READ for doubt in assessment.all_doubts)
-    is_inconclusive = has_doubt or assessment.verdict is Verdict.CAUTION
-    # A broken conversion webhook fails its kind for days, and most changes do not concern it.
-    _refuse(snapshot, lambda kind: is_inconclusive if _is_built_in(kind) else lacks_input)
+    if assessment.doubts:
+        require_reads_for_any_question(snapshot)
+    elif assessment.verdict is Verdict.CAUTION:
+        # The harm may be worse than it seems. But a broken conversion webhook fails its kind for
+        # days, so a custom kind counts only if it runs pods.
+        owners = _kinds_of_owners(snapshot)
+        _refuse(snapshot, lambda kind: _is_built_in(kind) or kind in owners)
 
 
 def require_reads_for_report(snapshot: Snapshot, report: "SimulationReport | RolloutList") -> None:
@@ -85,6 +87,14 @@ def require_reads_of_workloads(snapshot: Snapshot) -> None:
 def require_reads_for_any_question(snapshot: Snapshot) -> None:
     """Raise KschedxError if a failed list may hide a risk of some change."""
     _refuse(snapshot, lambda _: True)
+
+
+def _kinds_of_owners(snapshot: Snapshot) -> set[str]:
+    """Return the names of the known kinds that own a pod or a workload."""
+    items = (item for kind in (Pod, *POD_OWNERS) for item in snapshot.all(kind).values())
+    references = (owner for item in items for owner in item.metadata.owner_references)
+    kinds = (kind_of(owner.api_version, owner.kind) for owner in references)
+    return {kind.name for kind in kinds if kind is not None}
 
 
 def _is_built_in(kind: str) -> bool:
