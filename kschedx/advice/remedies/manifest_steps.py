@@ -25,10 +25,12 @@ from kschedx.changes.detection.facts import (
     ClaimsNotRetained,
     ClaimUsedTwice,
     ForcedClaim,
-    HookBeforeClaim,
+    HookBeforeManifest,
     KnownCorrection,
+    LeftHook,
     LostNamespaces,
     MistypedValue,
+    NeedsAbsentHook,
     NeedsLaterWave,
     PrunedClaim,
     SelectsOldRevision,
@@ -79,11 +81,28 @@ def manual_fixes(action: str, result: str, *notes: Row, diff: Diff | None = None
     return (Fix.of_manual_step(step),)
 
 
-def _run_hook_later(facts: HookBeforeClaim, _: ObjectName) -> tuple[Fix, ...]:
+def _run_hook_later(facts: HookBeforeManifest, _: ObjectName) -> tuple[Fix, ...]:
+    needed = f"{facts.needed.kind} {facts.needed.name}"
     action = "Run the hook at post-install and pre-upgrade"
     if facts.event == "PreSync":
-        action = "Make it a Sync hook, in the claim's sync wave"
-    return manual_fixes(action, "the claim exists when the hook starts")
+        action = f"Make it a Sync hook, in the sync wave of {needed}"
+    elif facts.event == "pre-upgrade":
+        action = f"Deploy {needed} first, in an upgrade of its own"
+    return manual_fixes(action, f"{needed} exists when the hook starts")
+
+
+def _create_hook_in_time(facts: NeedsAbsentHook, _: ObjectName) -> tuple[Fix, ...]:
+    needed = f"{facts.needed.kind} {facts.needed.name}"
+    action = f"Remove the hook annotations of {needed}"
+    if facts.event:
+        order = "sync wave" if facts.event[0].isupper() else "weight"  # as in Argo CD's PreSync
+        action = f"Make {needed} a {facts.event} hook with a {order} below {facts.order}"
+    return manual_fixes(action, "it exists when the pods start")
+
+
+def _delete_hook_first(facts: LeftHook, _: ObjectName) -> tuple[Fix, ...]:
+    policy = "before-hook-creation" if facts.is_run_by_helm else "BeforeHookCreation"
+    return manual_fixes(f"Add {policy} to its delete policy", "each deploy creates the hook anew")
 
 
 def _move_claim_to_later_wave(facts: ClaimBeforePods, _: ObjectName) -> tuple[Fix, ...]:
@@ -338,7 +357,9 @@ def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Fix, ...
 MANUAL_FIXES_BY_FACTS: Final[
     Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Fix, ...]]]
 ] = {
-    HookBeforeClaim: _run_hook_later,
+    HookBeforeManifest: _run_hook_later,
+    NeedsAbsentHook: _create_hook_in_time,
+    LeftHook: _delete_hook_first,
     ClaimBeforePods: _move_claim_to_later_wave,
     NeedsLaterWave: _move_object_to_earlier_wave,
     ClaimUsedTwice: _share_claim,

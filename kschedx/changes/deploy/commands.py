@@ -470,6 +470,8 @@ class WaitFor(Command, kw_only=True):
     """The exact number of Ready pods that the condition "ready-replicas" waits for."""
     timeout: Seconds | None = None
     """With 0, the condition is tested only once. With None, the command waits forever."""
+    ends_run: bool = False
+    """Whether the awaited Job or pod is taken to succeed as soon as it meets the condition."""
 
     def _send_tracked(
         self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request

@@ -37,9 +37,11 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.clock import Seconds
+from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.custom_resources import value_at
@@ -74,6 +76,8 @@ class CommandEnd(Record):
     """For a wait that succeeds only after its timeout, the time it takes and that timeout."""
     whole_command: Command | None = None
     """The command of the script of which `command` is a part. Usually the two are the same."""
+    start_doubts: tuple[tuple[Owner, StartObstacle], ...] = ()
+    """The awaited workloads whose pods may not have started for real, each with the reason."""
 
     @property
     def refusal(self) -> KschedxError | None:
@@ -273,6 +277,10 @@ class RunScript(Action):
                 limit = timeout or _progress_deadline(item, wait.condition)  # with 0, it hangs
                 Wait(max(start + limit - world.now, 0)).perform(simulation)
                 return replace(end, awaited_in_vain=item, gives_up=bool(limit))
+            if doubt := world.starts.doubts.get(Owner.of(item)):
+                end = replace(end, start_doubts=(*end.start_doubts, (Owner.of(item), doubt)))
+            if wait.ends_run:
+                _let_succeed(item, simulation)
         # The times that pods take are only assumed, so a late success does not fail the command.
         if timeout and world.now - start > timeout:
             return replace(end, overrun=(world.now - start, timeout))
@@ -315,6 +323,10 @@ class _SimulatingRunner(CommandRunner):
         return self._server
 
     def finish(self) -> ScriptEnd:
+        # A Secret that is written after a wait comes too late to settle the doubt of that wait.
+        for end in self._ends:
+            for owner, doubt in end.start_doubts:
+                self._world.starts.doubts.setdefault(owner, doubt)
         return ScriptEnd(self._commands, self._ends, _collect_deferred_writes(self._ends))
 
     def _run_parts(self, command: Command) -> bool:
@@ -346,6 +358,21 @@ class _SimulatingRunner(CommandRunner):
 def _let_controllers_react(simulation: Simulation) -> None:
     """Run the controllers and the scheduler until they are idle, without advancing the clock."""
     Settle(lambda _: True).perform(simulation)
+
+
+def _let_succeed(item: Object, simulation: Simulation) -> None:
+    """End a Job or a pod with success. Its object stays, and the room of its pods is free."""
+    world = simulation.world
+    owner = Owner.of(item)
+    if isinstance(job := world.store.workloads.get(owner), Job):
+        for live in world.store.pods_of_workload(owner):
+            world.delete(live.key, grace_seconds=0)
+        # A new controller does not count these pods as lost.
+        world.controllers.pop(owner, None)
+        world.set_workload(job.as_succeeded())
+    elif isinstance(item, Pod):
+        world.set_terminal_phase(world.store.pods[item.key], "Succeeded")
+    _let_controllers_react(simulation)
 
 
 def _progress_deadline(item: Object, condition: str) -> Seconds:

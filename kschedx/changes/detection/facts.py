@@ -96,11 +96,28 @@ class ApplyConflict(RiskFacts):
     target: Target
 
 
-class HookBeforeClaim(RiskFacts):
-    """A hook of Helm or Argo CD starts before a claim that it uses is created."""
+class HookBeforeManifest(RiskFacts):
+    """A hook of Helm or Argo CD starts before an ordinary manifest that it needs is applied."""
 
     event: str
     """When the hook runs, such as "pre-install"."""
+    needed: ObjectName
+
+
+class NeedsAbsentHook(RiskFacts):
+    """Pods need an object that is a hook, and that is deleted or not yet created at that time."""
+
+    needed: ObjectName
+    event: str = ""
+    """The event of the hook that has the pods; empty for an ordinary workload."""
+    order: int = 0
+    """The weight or the sync wave of that hook."""
+
+
+class LeftHook(RiskFacts):
+    """A hook meets its object from an earlier run, which its delete policy has kept."""
+
+    is_run_by_helm: bool
 
 
 class ClaimBeforePods(RiskFacts):

@@ -11,7 +11,7 @@ ${VARIABLES} must be *rendered* first, which this module does not do: it lists t
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
@@ -20,9 +20,10 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import format_count, join_names, printable
 from kschedx.input.files.decode import read_document
+from kschedx.input.files.deployer import Deployer
 from kschedx.input.files.duplicates import describe_replaced
 from kschedx.input.files.gitops_objects import GITOPS_KINDS, GitOpsObject
-from kschedx.input.files.hooks import Hook, HookRules
+from kschedx.input.files.hooks import Hook, HookRules, LifeCycle, runs_to_simulate
 from kschedx.input.files.limits import DEFAULT_MAX_BYTES
 from kschedx.input.files.manifest import Manifest, ManifestKey
 from kschedx.input.files.manifest_builder import (
@@ -58,39 +59,17 @@ from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.optional import QUEUE_LABEL, VOLCANO_JOB
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
 from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.ecosystem.deploy_tools import ARGO_CD_HOOKS, DeployTool
+from kschedx.model.api.workloads.workload import Workload, runs_to_completion
+from kschedx.model.ecosystem.deploy_tools import ARGO_CD_HOOKS
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields
 from kschedx.model.snapshot.custom_resources import CustomResource
-from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
+from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 
 if TYPE_CHECKING:
     from kschedx.model.api.volcano import VolcanoJob
-
-
-class Deployer(Record):
-    """The release, application or kustomization that deploys an object, and how it does that."""
-
-    name: str
-    tool: DeployTool | None = None
-    """The tool, if an object such as an Argo CD Application names it; None if any may deploy."""
-    has_waves: bool = True
-    """Whether the objects may be ordered by the sync waves of Argo CD."""
-    creates_namespace: bool = True
-    """Whether the deploy may create a namespace that is missing."""
-    is_server_side: bool = False
-    """Whether the objects are known to be applied server-side."""
-    kept_fields: tuple[str, ...] = ()
-    """The fields that the deploy leaves as the cluster has them, such as "spec.replicas"."""
-    options_at_pruning: tuple[str, ...] = ()
-    """The sync options that the Argo CD Application has after the change.
-
-    This is set only for the manifests from before the change, whose objects may get pruned.
-    """
-
 
 _KINDS_WITH_PODS: Final = "|".join(
     (*WORKLOADS_BY_NAME, r"\w+Set", "CronJob", "Kustomization", "Pod")
@@ -115,6 +94,15 @@ class Manifests(Record, dict=True):
     skipped_inputs: tuple[SkippedInput, ...] = ()
     """Objects and files that were skipped although they may create pods."""
     hook_rules: HookRules = field(default_factory=HookRules)
+    """The rules for hooks whose `Deployer` names no tool."""
+    new_releases: Collection[str] = ()
+    """The rendered deployers that are not installed yet, although others are."""
+    defined_twice: Collection[ManifestKey] = ()
+    """The objects with several manifests, of which `documents` has only the last.
+
+    A chart may have an object both as a hook and as an ordinary manifest. So each of these is
+    assumed to exist whenever pods need it.
+    """
     content_by_file: Mapping[str, bytes] = field(default_factory=dict)
     """The raw content of each file, by file name. Findings quote the faulty line from it."""
     rendered_json_by_file: Mapping[str, bytes] = field(default_factory=dict)
@@ -189,6 +177,53 @@ class Manifests(Record, dict=True):
         folder = manifest.source.file.rpartition("/")[0] if manifest else ""
         return Deployer(folder)
 
+    def rules_for(self, key: ManifestKey) -> HookRules:
+        """Return the rules for hooks of the release or application that deploys an object."""
+        if not self.deployers:
+            return self.hook_rules
+        deployer = self.deployer(key)
+        is_upgrade = self.hook_rules.is_upgrade and deployer.name not in self.new_releases
+        tool = deployer.tool or self.hook_rules.deploy_tool
+        return HookRules(tool, is_upgrade, deployer.may_be_helm)
+
+    def is_deployed(self, key: ManifestKey) -> bool:
+        """Return whether the deploy creates the object of a document, as a hook or otherwise."""
+        return self.rules_for(key).is_deployed(self.documents[key].metadata_object)
+
+    def _is_applied_normally(self, item: Object) -> bool:
+        if not self.hook_rules.trigger_events(item):
+            return True
+        return self.rules_for(_manifest_key(item)).is_applied_normally(item)
+
+    def release_name_of(self, key: ManifestKey) -> str:
+        """Return the name of the rendered deployer of an object; empty for all plain files.
+
+        The plain files of one release may be in several folders, as `helm template` writes them.
+        """
+        kind, namespace, name = key
+        deployer = self.deployers.get((kind.partition(".")[0], namespace, name))
+        return deployer.name if deployer else ""
+
+    @cached_property
+    def life_cycles(self) -> Mapping[str, LifeCycle]:
+        """The life cycle of the hooks of each release that has some, by `release_name_of`."""
+        hooks: dict[str, list[Hook]] = {}
+        typed = {_manifest_key(item): item for item in self.items if runs_to_completion(item)}
+        for key, manifest in self.documents.items():
+            if self.hook_rules.trigger_events(manifest.metadata_object):
+                item = typed.get(key, manifest.metadata_object)
+                runs = self.rules_for(key).runs_of(key, item)
+                hooks.setdefault(self.release_name_of(key), []).extend(runs)
+        return {release: LifeCycle(runs) for release, runs in hooks.items() if runs}
+
+    def life_cycle_of(self, key: ManifestKey) -> LifeCycle:
+        """Return the life cycle of the hooks of the release that an object belongs to."""
+        return self.life_cycles.get(self.release_name_of(key)) or LifeCycle()
+
+    def first_run_of(self, key: ManifestKey) -> Hook | None:
+        """Return the first run of an object as a hook; None if the deploy has none."""
+        return self.life_cycle_of(key).first_runs.get(key) if self.life_cycles else None
+
     def sync_phase_and_wave(self, key: ManifestKey) -> tuple[int, int]:
         """Return the phase and the sync wave of an object; (0, 0) unless Argo CD may deploy it."""
         manifest = self.documents.get(key)
@@ -217,7 +252,7 @@ class Manifests(Record, dict=True):
                 objects[kind] = {
                     key: item
                     for key, item in by_key.items()
-                    if self.hook_rules.is_applied_normally(item)
+                    if self._is_applied_normally(item) and not self._is_absent_policy(item)
                 }
         return Snapshot(
             objects,
@@ -225,22 +260,26 @@ class Manifests(Record, dict=True):
             original_documents=self.all_objects.original_documents,
         )
 
+    def _is_absent_policy(self, item: Object) -> bool:
+        """Return whether a quota or a LimitRange is a hook that the ordinary pods do not meet."""
+        if not isinstance(item, ResourceQuota | LimitRange):
+            return False
+        return self.life_cycle_of(_manifest_key(item)).is_absent_at_apply(_manifest_key(item))
+
     @cached_property
     def hooks(self) -> tuple[Hook, ...]:
         """Hook Jobs and pods that run before or after the other manifests, in order."""
-        return tuple(self.hook_rules.hooks(self.items))
+        return runs_to_simulate(self.life_cycles.values())
 
     @property
     def cron_jobs(self) -> tuple[CronJob, ...]:
-        return tuple(
-            filter(self.hook_rules.is_applied_normally, self.all_objects.all(CronJob).values())
-        )
+        return tuple(filter(self._is_applied_normally, self.all_objects.all(CronJob).values()))
 
     @property
     def replica_ranges(self) -> tuple[ReplicaRange, ...]:
         """Replica limits from HorizontalPodAutoscalers and KEDA ScaledObjects."""
         scalers = filter(
-            self.hook_rules.is_applied_normally,
+            self._is_applied_normally,
             self.all_objects.all(HorizontalPodAutoscaler).values(),
         )
         ranges = (
@@ -255,7 +294,7 @@ class Manifests(Record, dict=True):
         names = [
             f"{item.kind_name} {item.name} ({', '.join(self.hook_rules.trigger_events(item))})"
             for item in self.items
-            if not self.hook_rules.is_deployed(item)
+            if not self.rules_for(_manifest_key(item)).is_deployed(item)
         ]
         note = (
             f"skipped {format_count(len(names), 'hook')} that this change does not run: "
@@ -315,6 +354,10 @@ class Manifests(Record, dict=True):
     def source(self, item: Object) -> Source | None:
         """Return the file and line of an object, or None if it is not in these manifests."""
         return self.all_objects.sources.get((type(item), key_of(item)))
+
+
+def _manifest_key(item: Object) -> ManifestKey:
+    return BY_TYPE[type(item)].name, item.namespace, item.name
 
 
 def manifest_documents(
@@ -534,6 +577,7 @@ def _build_manifests(
         rendered_json_by_file={name: b"\n".join(parts) for name, parts in rendered_by_file.items()},
         service_accounts=tuple(builder.accounts),
         documents=builder.documents,
+        defined_twice={duplicate.later.key for duplicate in builder.duplicates},
         has_malformed=builder.has_malformed,
         has_conflicting_folders=any(duplicate.spans_folders for duplicate in builder.duplicates),
     )

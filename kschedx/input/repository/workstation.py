@@ -60,9 +60,9 @@ class Workstation:
     def has_helm_3(self) -> bool:
         return self._helm("version", "--short").startswith(b"v3")
 
-    def has_variable(self, name: str) -> bool:
-        """Return whether an environment variable is set and not empty."""
-        return bool(os.environ.get(name))
+    def variable(self, name: str) -> str:
+        """Return the value of an environment variable; empty if it is not set."""
+        return os.environ.get(name, "")
 
     def history(self, namespace: str, release: str) -> dict[int, str]:
         """Return the status of each revision of a Helm release; empty if it is not installed."""

@@ -10,14 +10,12 @@ from annotations, and whatever stays unknown is reported as a `Doubt`. A revisio
 (its manifests) is then None, and `history.is_complete` is False. `base` is the revision that a
 command replaces, or None for an install.
 
-Upstream: Helm pkg/action install.go, upgrade.go, rollback.go, uninstall.go and hooks.go (v4.2.0).
-
-Differences: a hook succeeds as soon as its pods have started.
+Upstream: Helm pkg/action install.go, upgrade.go, rollback.go and uninstall.go (v4.2.0).
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Generator, Iterator, Sequence
+from collections.abc import Callable, Collection, Generator, Iterator
 from typing import Any, Final
 
 from kschedx.base.record import Record, cached_property, replace
@@ -29,9 +27,9 @@ from kschedx.changes.deploy.commands import (
     ScriptProgress,
     WaitFor,
 )
-from kschedx.changes.deploy.delete_objects import DeleteObjects
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError, with_line_number
 from kschedx.changes.deploy.helm.flags import ONLY_IN_HELM_4
+from kschedx.changes.deploy.helm.hooks import HelmDeletion, HookRunner, Parts
 from kschedx.changes.deploy.helm.preflight import UnknownKindError, require_creatable
 from kschedx.changes.deploy.helm.release_objects import UNSEEN_KINDS_NOTE, objects_of_release
 from kschedx.changes.deploy.helm.rendering import ChartRenderer
@@ -39,7 +37,6 @@ from kschedx.changes.deploy.helm.resource_policy import is_kept_by_policy
 from kschedx.changes.deploy.helm.revisions import (
     DEPLOYED,
     FAILED,
-    HELM_HOOKS,
     UNINSTALLED,
     ReleaseHistory,
     ReleaseName,
@@ -48,21 +45,16 @@ from kschedx.changes.deploy.helm.revisions import (
     stored_object,
 )
 from kschedx.changes.deploy.helm.upgrade import Upgrade
-from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.request import Request
-from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection, objects_in_document
 from kschedx.changes.deploy.write_manifests import WriteManifests
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.input.files.hooks import BEFORE_CREATION
 from kschedx.input.repository.problems import NotRenderedError, OutOfReachError
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
-from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import HELM
@@ -73,8 +65,6 @@ from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.objects.named import RequestedObject
 
-Parts = Generator[Command, None, bool]
-"""A generator that yields parts of a command, and returns whether they have succeeded."""
 _CLIENT_SIDE_METHOD: Final = WriteMethod(tool=HELM, mode=ApplyMode.CLIENT_SIDE)
 _DROPPED_VALUES_NOTE: Final = (
     "Helm drops values that the release has now: --reset-then-reuse-values keeps them"
@@ -94,6 +84,8 @@ class HelmCommand(ChangingCommand, kw_only=True):
     """The parsed arguments and flags. Helm's have the same syntax as kubectl's."""
     release: str
     timeout: int
+    history_limit: int
+    """The most revisions that an upgrade or a rollback leaves; 0 for no limit."""
     renderer: ChartRenderer
     installed: Callable[[ReleaseName], ReleaseHistory | None]
     """A function that reads a release from the live cluster, or returns None for a snapshot."""
@@ -220,13 +212,13 @@ class _Action(Record, dict=True):
             history.revisions.clear()  # at most the history was left, by --keep-history
             return True
         newest = history.newest
-        if not (yield from self._run_hooks(newest, "pre-delete")):
+        if not (yield from self._run_hooks("pre-delete", newest, newest)):
             return False
         yield from self._delete(newest, keep=None, waits=self._waits)
         history.revisions[history.last_number] = newest, UNINSTALLED
         if not call.is_set("keep-history"):
             history.revisions.clear()
-        return (yield from self._run_hooks(newest, "post-delete"))
+        return (yield from self._run_hooks("post-delete", newest, newest))
 
     def report(self, **facts: Any) -> Command:
         """Return a part that only reports `facts`: fields of `Request`, such as `notes`."""
@@ -355,7 +347,7 @@ class _Action(Record, dict=True):
     def _deploy(self, event: str, new: ReleaseRevision, base: ReleaseRevision | None) -> Parts:
         """Replace the revision `base` with `new`. `event` is "install", "upgrade" or "rollback"."""
         assert new.content is not None
-        succeeds = yield from self._run_hooks(new, f"pre-{event}")
+        succeeds = yield from self._run_hooks(f"pre-{event}", new, base)
         created = []
         if succeeds:
             created = self._new_objects(new.content, base)
@@ -368,11 +360,12 @@ class _Action(Record, dict=True):
         if succeeds and self._waits:
             succeeds = yield from self._wait_for(new.content)
         if succeeds:
-            succeeds = yield from self._run_hooks(new, f"post-{event}")
+            succeeds = yield from self._run_hooks(f"post-{event}", new, base)
         if not succeeds and created and self.command.call.is_set("cleanup-on-fail") and base:
-            yield _Delete(**self._part_fields(*created), waits=False)
+            yield HelmDeletion(**self._part_fields(*created), waits=False)
             yield self.report(notes=["Helm then deletes the objects that it has created"])
-        self._history.add(new, DEPLOYED if succeeds else FAILED)
+        limit = 0 if event == "install" else self.command.history_limit
+        self._history.add(new, DEPLOYED if succeeds else FAILED, limit=limit)
         return succeeds
 
     def _new_objects(
@@ -494,7 +487,7 @@ class _Action(Record, dict=True):
         if any(named.kind.name == PersistentVolumeClaim.kind_name for named in deleted):
             yield self.report(notes=[_HOW_TO_KEEP_CLAIM])
         if deleted:
-            yield _Delete(
+            yield HelmDeletion(
                 **self._part_fields(*reversed(deleted)),
                 waits=waits,
                 is_pruning=bool(keep),
@@ -521,65 +514,18 @@ class _Action(Record, dict=True):
         )
         return (yield from self._run(wait))
 
-    def _run_hooks(self, revision: ReleaseRevision, event: str) -> Parts:
-        """Run the hooks for an event such as "pre-upgrade", and stop at the first that fails."""
-        hooks = [] if self.command.call.is_set("no-hooks") else revision.hooks(event)
-        for position, hook in enumerate(hooks):
-            if not (yield from self._run_hook(hook, revision)):
-                yield self.report(notes=[f"Helm stops at its {event} hook {hook.name}"])
-                yield from self._delete_hooks([hook], "hook-failed")
-                yield from self._delete_hooks(hooks[:position], "hook-succeeded")
-                return False
-        yield from self._delete_hooks(hooks[::-1], "hook-succeeded")
-        return True
-
-    def _run_hook(self, hook: RequestedObject, revision: ReleaseRevision) -> Parts:
-        """Create a hook's object. For a Job or a Pod, also wait until its pods have started."""
-        fields = self._part_fields(hook)
-        server_side = bool(self._is_server_side(revision))
-        method = WriteMethod(
-            tool=HELM, mode=ApplyMode.of(server_side=server_side), is_strict=server_side
-        )
-        if not (yield from self._delete_hooks([hook], BEFORE_CREATION)):
-            return False
-        if hook.type not in (Job, Pod):
-            return (yield from self._run(WriteManifests(**fields, method=method)))
-        create = WriteManifests(**fields, kubectl_verb=Verb.CREATE, method=method)
-        wait = WaitFor(**fields, condition="started", timeout=self.command.timeout)
-        for part in (create, wait):
-            if not (yield from self._run(part)):
-                return False
-        # This deletion stands for the hook's pods running to completion, which frees their room.
-        yield _Delete(**fields, grace_seconds=0, in_foreground=True)
-        yield self.report(notes=["hooks are assumed to succeed once their pods have started"])
-        return True
-
-    def _delete_hooks(self, hooks: Sequence[RequestedObject], policy: str) -> Parts:
-        """Delete the hooks whose helm.sh/hook-delete-policy includes `policy`."""
-        for hook in hooks:
-            policies = HELM_HOOKS.delete_policies(metadata_of(hook.manifest))
-            role = role_of(hook.kind, hook.name)
-            # Helm never deletes a hook that is a CustomResourceDefinition. The RBAC objects and
-            # routes of a hook are meant to go with it, so their deletion must raise no doubt.
-            is_simulated = role in (KindRole.SIMULATED, KindRole.REFERRED_TO)
-            if policy in policies and is_simulated:
-                deletion = _Delete(
-                    **self._part_fields(hook), grace_seconds=0, timeout=self.command.timeout
-                )
-                if not (yield from self._run(deletion)):
-                    return False
-        return True
+    def _run_hooks(
+        self, event: str, revision: ReleaseRevision, last: ReleaseRevision | None
+    ) -> Parts:
+        """Run the hooks of `revision` for an event. `last` is the revision deployed before."""
+        if self.command.call.is_set("no-hooks"):
+            return True
+        server_side = self._is_server_side(revision)
+        timeout = self.command.timeout
+        runner = HookRunner(revision, last, server_side, timeout, self.progress, self._part_fields)
+        return (yield from runner.run(event))
 
 
 def _snapshot_doubt(message: str, subject: DoubtSubject) -> Doubt:
     """Return a doubt about something that only the live cluster would show."""
     return Doubt(message, subject, is_about_outcome=False, code=DoubtCode.HELM_SNAPSHOT)
-
-
-class _Delete(DeleteObjects, kw_only=True):
-    """A deletion by Helm, for which a missing object is no error."""
-
-    ignores_missing: bool = True
-
-    def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
-        return

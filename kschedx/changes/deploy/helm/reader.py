@@ -25,6 +25,7 @@ from kschedx.changes.deploy.shell import Line
 from kschedx.input.repository.workstation import Workstation
 
 _DEFAULT_TIMEOUT: Final = "5m"
+_DEFAULT_HISTORY_LIMIT: Final = 10
 _FLAG_OF_VARIABLE: Final = {"HELM_NAMESPACE": "namespace", "HELM_KUBECONTEXT": "kube-context"}
 """The environment variables that Helm reads, each with the flag that overrides it."""
 
@@ -75,18 +76,25 @@ class HelmReader:
                     call=call,
                     release=release,
                     timeout=timeout,
+                    history_limit=self._history_limit(call),
                     renderer=renderer,
                     installed=self._installed,
                 )
 
+    def _history_limit(self, call: KubectlCall) -> int:
+        """Return the value of --history-max. Helm ignores a variable that is no number."""
+        text = self._workstation.variable("HELM_MAX_HISTORY")
+        default = int(text) if re.fullmatch("[-+]?[0-9]{1,9}", text) else _DEFAULT_HISTORY_LIMIT
+        return call.flag_number("history-max", default)
+
     def _refuse_variables(self, call: KubectlCall) -> None:
         """Raise UnreadableError if the environment would lead the real helm to another release."""
         for variable, flag in _FLAG_OF_VARIABLE.items():
-            if self._workstation.has_variable(variable) and not call.flag_text(flag):
+            if self._workstation.variable(variable) and not call.flag_text(flag):
                 raise UnreadableError(
                     f"kschedx does not follow ${variable}", f"add --{flag} to the command"
                 )
-        if self._workstation.has_variable("HELM_KUBEAPISERVER"):
+        if self._workstation.variable("HELM_KUBEAPISERVER"):
             raise UnreadableError("kschedx does not follow $HELM_KUBEAPISERVER", "use a kubeconfig")
 
     def _new_renderer(self, words: tuple[str, ...], stdin: str | None) -> ChartRenderer:

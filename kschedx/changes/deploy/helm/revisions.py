@@ -15,7 +15,7 @@ from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.selection import objects_in_document
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
-from kschedx.input.files.hooks import HookRules
+from kschedx.input.files.hooks import Hook, HookRules
 from kschedx.input.repository.builds import items_in, mapping_or_empty
 from kschedx.input.repository.workstation import Workstation
 from kschedx.model.api.meta import Object
@@ -78,16 +78,16 @@ class RevisionContent(Record, dict=True):
         """Return an object's full name. Its namespace defaults to that of the release."""
         return named.in_namespace(self.release.namespace).object_name
 
-    def hooks(self, event: str) -> list[RequestedObject]:
-        """Return the hooks of an event such as "pre-upgrade", in the order that Helm runs them."""
-        hooks: list[RequestedObject] = []
+    def hooks(self, event: str) -> list[tuple[Hook, RequestedObject]]:
+        """Return the hooks of an event such as "pre-upgrade", each with the request for it."""
+        hooks = []
         for document in self.documents:
-            if event in HELM_HOOKS.trigger_events(metadata_of(document)):
-                hooks.extend(objects_in_document(document))
-        return sorted(
-            hooks,
-            key=lambda hook: (HELM_HOOKS.weight_or_wave(metadata_of(hook.manifest)), hook.name),
-        )
+            item = metadata_of(document)
+            if event in HELM_HOOKS.trigger_events(item):
+                for named in objects_in_document(document):
+                    key = self.name_of(named).as_tuple
+                    hooks.append((HELM_HOOKS.hook(key, item, event), named))
+        return hooks
 
     def _with_helm_metadata(self, document: dict[str, Any]) -> dict[str, Any]:
         metadata = mapping_or_empty(document.get("metadata"))
@@ -129,9 +129,6 @@ class ReleaseRevision(Record, dict=True):
         Only Helm 4 shows them. Otherwise the result is empty.
         """
         return {}
-
-    def hooks(self, event: str) -> list[RequestedObject]:
-        return self.content.hooks(event) if self.content else []
 
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
         """Return the values that the user has given, optionally on top of the chart's defaults.
@@ -261,5 +258,18 @@ class ReleaseHistory(Record):
             number for number, (_, status) in self.revisions.items() if status in _SUCCESS_STATUSES
         )
 
-    def add(self, revision: ReleaseRevision, status: str) -> None:
-        self.revisions[self.last_number + 1] = revision, status
+    def add(self, revision: ReleaseRevision, status: str, *, limit: int) -> None:
+        """Store a revision. A positive `limit` is the most revisions to keep, as --history-max.
+
+        Helm first deletes the oldest revisions, but never the last one that is deployed.
+
+        Upstream: Helm pkg/storage/storage.go Create and removeLeastRecent (v4.2.0).
+        """
+        new_number = self.last_number + 1
+        if limit > 0:
+            deployed = (number for number, (_, old) in self.revisions.items() if old == DEPLOYED)
+            removable = sorted(self.revisions.keys() - {max(deployed, default=0)})
+            excess = max(len(self.revisions) + 1 - limit, 0)
+            for number in removable[:excess]:
+                del self.revisions[number]
+        self.revisions[new_number] = revision, status

@@ -18,10 +18,16 @@ from kschedx.changes.deploy.manifests.sync import Sync
 from kschedx.changes.deploy.manifests.targets import find_targets
 from kschedx.changes.deploy.target import KINDS_WITH_PODS
 from kschedx.input.files.hooks import Hook, HookRules
+from kschedx.input.files.manifest import ManifestKey
 from kschedx.input.files.manifests import Manifests
+from kschedx.model.api.core import ServiceAccount
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.ecosystem.custom_resources import ResourcePurpose, purpose_of
 from kschedx.model.ecosystem.deploy_tools import UNKNOWN_TOOL
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 if TYPE_CHECKING:
@@ -29,15 +35,17 @@ if TYPE_CHECKING:
 
 _NO_HOOKS: Final = HookRules(replace(UNKNOWN_TOOL, hooks=()))
 """Rules under which no object is a hook, so that a phase applies its hooks like other objects."""
+_KINDS_THAT_START_PODS: Final = (CronJob, HorizontalPodAutoscaler)
+"""The kinds that start pods of other workloads, which are no part of a hook's phase."""
 
 
 def hook_groups(plan: ApplyPlan) -> Iterator[list[Hook]]:
     """Yield each group of hooks that run at the same time, in the order in which the groups run.
 
-    A hook is left out if the finished Job of its earlier run is kept.
+    A hook is left out if the finished Job or pod of its earlier run is kept.
     """
     for _, group in groupby(plan.manifests.hooks, key=lambda hook: hook.sort_key):
-        if hooks := [hook for hook in group if plan.leftover_hook_job(hook) is None]:
+        if hooks := [hook for hook in group if plan.earlier_result_of(hook) is None]:
             yield hooks
 
 
@@ -45,7 +53,7 @@ def phase_of_hooks(hooks: Sequence[Hook], plan: ApplyPlan, start: Snapshot) -> A
     """Return the plan for one group of the hooks of `plan`, which begins in the cluster `start`."""
     earlier_runs = (start.get(type(hook.item), key_of(hook.item)) for hook in hooks)
     start = delete_objects(start, [item for item in earlier_runs if item is not None])
-    sync = Sync(start, _manifests_of_hooks(plan.manifests, hooks), plan.sync.release)
+    sync = Sync(start, _manifests_of_hooks(plan, hooks), plan.sync.release)
     return ApplyPlan(start, sync.manifests, sync, find_targets(sync))
 
 
@@ -56,23 +64,63 @@ def phase_of_stage(stage: ResourceChange, plan: ApplyPlan, start: Snapshot) -> A
     return ApplyPlan(start, sync.manifests, sync, (stage.target,), resource_changes=(stage,))
 
 
-def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifests:
-    """Return manifests that contain only the given hooks and the objects that they may need.
+def meets_ordinary_manifests(hook: Hook, plan: ApplyPlan) -> bool:
+    """Return whether the ordinary manifests have been applied when a hook starts."""
+    # A pre-upgrade hook of a release that is yet to be installed runs only in a later deploy.
+    # Without a cluster, the release may be installed already.
+    is_install = plan.base is None and not plan.before.invented_node_count
+    return not hook.runs_before or (hook.is_in_later_upgrade and is_install)
 
-    Every hook that creates no pods counts as such an object. An example is a PersistentVolumeClaim
-    that is marked as a hook.
-    """
-    hook_events = manifests.hook_rules.trigger_events  # empty for an object that is not a hook
+
+def _manifests_of_hooks(plan: ApplyPlan, hooks: Sequence[Hook]) -> Manifests:
+    """Return manifests with only these hooks, and the objects that the deploy has made for them."""
+    manifests = plan.manifests
+    keys = {key for hook in hooks for key in _created_before(hook, plan)}
     objects: dict[type[Object], dict[str, Object]] = {}
-    for kind, items in manifests.applied_objects.objects.items():
-        if kind not in KINDS_WITH_PODS:
-            objects[kind] = {key: item for key, item in items.items() if hook_events(item)}
+    for kind, items in manifests.all_objects.objects.items():
+        if kind not in KINDS_WITH_PODS and kind not in _KINDS_THAT_START_PODS:
+            objects[kind] = {
+                key: item for key, item in items.items() if ObjectName.of(item).as_tuple in keys
+            }
     for hook in hooks:
         objects.setdefault(type(hook.item), {})[key_of(hook.item)] = hook.item
-    names = (ObjectName.of(item).as_tuple for items in objects.values() for item in items.values())
-    documents = {name: manifests.documents[name] for name in names if name in manifests.documents}
+    sent = {ObjectName.of(item).as_tuple for items in objects.values() for item in items.values()}
+    sent.update(key for key in keys if key[0] in (*CONFIG_KINDS, ServiceAccount.kind_name))
+    # An operator may make a Secret for a resource such as an ExternalSecret.
+    sent.update(key for key in keys if _makes_secret(key))
     return Manifests(
         Snapshot(objects, sources=manifests.all_objects.sources),
         hook_rules=_NO_HOOKS,
-        documents=documents,
+        service_accounts=tuple(
+            account
+            for account in manifests.service_accounts
+            if ObjectName.of(account).as_tuple in keys
+        ),
+        documents={key: manifest for key, manifest in manifests.documents.items() if key in sent},
     )
+
+
+def _makes_secret(key: ManifestKey) -> bool:
+    kind, _, group = key[0].partition(".")
+    return purpose_of(group, kind) is ResourcePurpose.MAKES_SECRET
+
+
+def _created_before(hook: Hook, plan: ApplyPlan) -> Iterator[ManifestKey]:
+    """Yield the objects that the deploy has created when a hook starts, and its cluster may lack.
+
+    A hook that runs after the ordinary manifests begins in a cluster that has those already.
+    """
+    manifests = plan.manifests
+    own_cycle = manifests.life_cycle_of(hook.key)
+    yield from (key for key, step in own_cycle.last_steps(hook).items() if step.creates)
+    if not hook.runs_before:
+        return
+    yield from manifests.defined_twice
+    # The order of releases is not known, so the others may have been deployed first.
+    for cycle in manifests.life_cycles.values():
+        if cycle is not own_cycle:
+            yield from (other.key for other in cycle.hooks if not other.is_deleted_on_success)
+    if meets_ordinary_manifests(hook, plan):
+        for key, manifest in manifests.documents.items():
+            if not manifests.hook_rules.trigger_events(manifest.metadata_object):
+                yield key

@@ -19,7 +19,7 @@ from kschedx.changes.deploy.manifests.sync import Sync, recreated_claims
 from kschedx.changes.deploy.manifests.targets import find_targets
 from kschedx.changes.deploy.reloads import reload_note
 from kschedx.changes.deploy.target import SAME, Target
-from kschedx.input.files.hooks import Hook
+from kschedx.input.files.hooks import Hook, run_has_succeeded
 from kschedx.input.files.manifest_builder import SkippedInput
 from kschedx.input.files.manifests import Manifests
 from kschedx.input.files.other_resources import OtherResource
@@ -33,7 +33,6 @@ from kschedx.model.api.storage import StorageClass
 from kschedx.model.api.workloads.kruise import IN_PLACE
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.revision import ControllerRevision
-from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Calendar
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of
@@ -349,15 +348,14 @@ class ApplyPlan(Record, dict=True):
             and base.get(type(target.before), key_of(target.before)) is None
         )
 
-    def leftover_hook_job(self, hook: Hook) -> Workload | None:
-        """Return the finished Job that is left from an earlier run of the hook.
+    def earlier_result_of(self, hook: Hook) -> bool | None:
+        """Return whether the Job or pod that is kept from a hook's earlier run has succeeded.
 
-        Return None if there is no such Job, or if the hook's delete policy removes it.
+        Return None if no finished one is left, or if the hook's delete policy removes it first.
         """
-        job = self.before.get(type(hook.item), key_of(hook.item))
-        if not hook.keeps_earlier_run or not isinstance(job, Workload) or job.run_counts.active:
+        if hook.is_deleted_first:
             return None
-        return job if job.run_counts.succeeded or job.run_counts.failed else None
+        return run_has_succeeded(self.before.get(type(hook.item), key_of(hook.item)))
 
     def notes(self) -> Iterator[str]:
         """Yield notes on the deleted objects and on workloads that are assumed to be unchanged."""

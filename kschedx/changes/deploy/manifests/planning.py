@@ -93,7 +93,11 @@ def plan_apply(
         ARGO_CD_HOOK.key in item.metadata.annotations for item in change.manifests.items
     ):
         hook_tool = ARGO_CD
-    manifests = replace(change.manifests, hook_rules=HookRules(hook_tool, is_upgrade=bool(stored)))
+    manifests = replace(
+        change.manifests,
+        hook_rules=HookRules(hook_tool, is_upgrade=bool(stored)),
+        new_releases=_new_releases(change, stored),
+    )
 
     method = WriteMethod(
         mode=ApplyMode.of(server_side=server_side),
@@ -123,6 +127,15 @@ def _stored_workloads(items: Sequence[Object], cluster: Snapshot) -> list[Object
         if workload is not None:
             stored.append(workload)
     return stored
+
+
+def _new_releases(change: ManifestChange, stored: Sequence[Object]) -> set[str]:
+    """Return the rendered deployers that have neither a stored workload nor a base."""
+    manifests = change.manifests
+    installed = {manifests.release_name_of(ObjectName.of(item).as_tuple) for item in stored}
+    if change.base is not None:
+        installed.update(deployer.name for deployer in change.base.deployers.values())
+    return {deployer.name for deployer in manifests.deployers.values()} - installed
 
 
 def plan_writes(

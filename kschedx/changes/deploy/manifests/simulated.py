@@ -388,7 +388,11 @@ def apply_non_workloads(plan: ApplyPlan, server: Release) -> Snapshot:
         if kind not in _CREATED_IN_SIMULATION:
             written = (_object_after_write(item, plan, server) for item in items.values())
             snapshot = snapshot.with_objects(written)
-    accounts = plan.manifests.service_accounts
+    accounts = (
+        account
+        for account in plan.manifests.service_accounts
+        if plan.manifests.is_deployed(ObjectName.of(account).as_tuple)
+    )
     return snapshot.with_objects(
         cluster.get(ServiceAccount, key_of(account)) or account for account in accounts
     )

@@ -14,6 +14,7 @@ from contextlib import suppress
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
+from kschedx.input.files.hooks import Hook
 from kschedx.input.files.manifest import Manifest
 from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.core import Namespace, Service
@@ -183,11 +184,7 @@ class Sync(Record, dict=True):
             return self.known_writes
         server = self._new_server()
         documents = self.manifests.documents.values()
-        deployed = [
-            manifest
-            for manifest in documents
-            if self.manifests.hook_rules.is_deployed(manifest.metadata_object)
-        ]
+        deployed = [manifest for manifest in documents if self.manifests.is_deployed(manifest.key)]
         in_order = sorted(deployed, key=lambda manifest: manifest.kind not in _POLICIES)
         writes = dict(self._write_all(in_order, server))
         # A later write may have freed the node port of a refused Service, and the tools try again.
@@ -239,7 +236,6 @@ class Sync(Record, dict=True):
     def _write(self, manifest: Manifest, server: Server) -> Write | None:
         """Send one manifest to `server`. Return None if an option makes the tool skip it."""
         named = as_named(manifest)
-        item = manifest.metadata_object
         old = server.find_stored(named)
         tool = deployer_of(old, self.stored).deploy_tool if old else UNKNOWN_TOOL
         if tool is UNKNOWN_TOOL and not isinstance(old, APPLIED_WORKLOADS):
@@ -261,7 +257,8 @@ class Sync(Record, dict=True):
         if self.stored.dry_run_answers is not None:
             method = replace(method, dry_run_method=self._senders.method_for(manifest, old, method))
         # Try an update, unless the object is a hook that the tool deletes before each run.
-        if not self.manifests.hook_rules.deletes_first(item):
+        hook = self.manifests.first_run_of(manifest.key)
+        if not (hook and (hook.is_deleted_first or self._loses_claim(hook, old))):
             write = server.send(named, method, last.value if last else None)
             # An immutable field, for example, cannot be updated.
             cannot_update = any(
@@ -277,6 +274,11 @@ class Sync(Record, dict=True):
         with suppress(RefusedError):  # some objects cannot be deleted, like the namespace "default"
             server.delete(named)
         return server.send(named, method)
+
+    def _loses_claim(self, hook: Hook, old: Object | None) -> bool:
+        """Return whether a hook is applied over a real claim, and then deletes it with its data."""
+        is_claim = isinstance(old, PersistentVolumeClaim)
+        return is_claim and hook.is_deleted_on_success and not self.stored.invented_node_count
 
 
 def as_named(manifest: Manifest) -> RequestedObject:

@@ -11,13 +11,11 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.phases import hook_groups, phase_of_hooks
-from kschedx.changes.deploy.manifests.plan import ApplyPlan
-from kschedx.changes.detection import suspects
 from kschedx.changes.detection.detectors.no_restart import risk_of_refused_next_hook
-from kschedx.changes.detection.facts import HookBeforeClaim
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
-from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
+from kschedx.changes.detection.new_pods.waves import wave_obstacles
+from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import (
     Issue,
     Risk,
@@ -27,28 +25,38 @@ from kschedx.changes.verdicts.risk import (
 )
 from kschedx.input.files.hooks import Hook
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import templates_of
-from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.rows.row import Label, Row
+from kschedx.model.snapshot.snapshot import Snapshot
 
 
 def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
     """Yield the issues of each group of hooks, in the cluster as it is when that group starts."""
     plan = analysis.applied.plan
-    for hooks in hook_groups(plan):
-        runs_before_manifests = hooks[0].runs_before
-        if not runs_before_manifests:
+    if not plan.manifests.life_cycles:
+        return
+    from kschedx.changes.detection.new_pods import hook_order  # most manifests have no hooks
+
+    yield from hook_order.issues_of_left_hooks(plan)
+    yield from hook_order.issues_of_workloads(plan)
+    stopped_by_waves = {origin.object for _, origin in wave_obstacles(plan)}
+    for group in hook_groups(plan):
+        hooks = []
+        for hook in group:
+            if ObjectName.of(hook.item) in stopped_by_waves:
+                continue
+            if issue := hook_order.issue_of_hook(hook, plan):
+                yield issue
+            if not isinstance(issue, Risk):
+                hooks.append(hook)
+        if not hooks:
+            continue
+        if not hooks[0].runs_before:
             yield from _issues_after_manifests(analysis, hooks)
             continue
-        hook_by_name = {ObjectName.of(hook.item): hook for hook in hooks}
         issues = _simulate_group(analysis, plan.before, hooks)
-        for issue in issues:
-            yield _blame_later_claim(issue, hook_by_name[origin_of(issue).object], plan)
+        yield from issues
         failing = {origin_of(issue).object for issue in issues if isinstance(issue, Risk)}
-        running = [hook for name, hook in hook_by_name.items() if name not in failing]
+        running = [hook for hook in hooks if ObjectName.of(hook.item) not in failing]
         yield from _refusals_in_next_deploy(analysis, running)
 
 
@@ -79,48 +87,6 @@ def _refusals_in_next_deploy(analysis: NewPodAnalysis, hooks: Sequence[Hook]) ->
     yield from map(risk_of_refused_next_hook, first_refusals.values())
 
 
-def _blame_later_claim(issue: Issue, hook: Hook, plan: ApplyPlan) -> Issue:
-    """Reword the issue if the hook lacks a claim that is only created with the other manifests.
-
-    Return any other issue unchanged.
-    """
-    later_claims = _claims_created_later(hook, plan)
-    if issue.topic is not RiskTopic.UNUSABLE_CLAIM or not later_claims:
-        return issue
-    claim_name = later_claims[0].name
-    origin = replace(
-        origin_of(issue),
-        label=f"its claim {claim_name} is only created after the hook",
-        facts=HookBeforeClaim(hook.event),
-        suspect_fields=tuple(suspects.claim_name_fields(claim_name)),
-        cause=(),
-        grounds=Grounds.only(claim_name),
-    )
-    # The risk is certain only if no earlier deploy has created the claim. That is known for a first
-    # install, with the earlier manifests (--base), and in a real cluster (no assumed nodes).
-    is_install = "pre-install" in plan.manifests.hook_rules.trigger_events(hook.item)
-    if is_install or plan.base is not None or not plan.before.invented_node_count:
-        return issue.with_origin(origin)
-    doubt = Row(Label.UNSURE, "whether an earlier deploy has created the claim: use --base")
-    return _as_conditional(issue, replace(origin, rows=(*origin.rows, doubt)), "the claim is new")
-
-
-def _claims_created_later(hook: Hook, plan: ApplyPlan) -> list[PersistentVolumeClaim]:
-    """Return the hook's claims that are ordinary manifests, and not in the cluster yet."""
-    manifests = plan.manifests
-    claims: list[PersistentVolumeClaim] = []
-    for template in templates_of(hook.item):
-        for name in named_claims(template.spec):
-            claim = manifests.applied_objects.get(
-                PersistentVolumeClaim, f"{hook.item.namespace}/{name}"
-            )
-            if not claim or manifests.hook_rules.trigger_events(claim):  # a claim can be a hook too
-                continue
-            if plan.before.get(PersistentVolumeClaim, key_of(claim)) is None:
-                claims.append(claim)
-    return claims
-
-
 def _as_conditional(issue: Issue, origin: RiskOrigin, condition: str) -> Issue:
     """Return the risk with the words of `origin`, as one that happens only if `condition` holds."""
     assert isinstance(issue, Risk)
@@ -139,8 +105,7 @@ def _issues_after_manifests(analysis: NewPodAnalysis, hooks: Sequence[Hook]) -> 
     # The issues if the hooks start at once. They are simulated apart only if that can matter.
     issues_before_rollouts = issues_after_rollouts
     has_rollouts = applied.with_rollouts is not applied  # without any, it is the same object
-    is_helm_hook = hooks[0].runs_alone  # only Helm runs its hooks one by one
-    if issues_after_rollouts and has_rollouts and is_helm_hook:
+    if issues_after_rollouts and has_rollouts and hooks[0].is_run_by_helm:
         issues_before_rollouts = _simulate_group(analysis, applied.after, hooks)
     unplaced_anyway = {
         origin_of(issue).object

@@ -1,4 +1,4 @@
-"""Finds the pods and hooks of the manifests that the API server would not create.
+"""Finds the pods of the manifests that the API server would not create.
 
 The API server may accept a Deployment and still refuse its pods, for example because of a
 ResourceQuota or a missing PriorityClass. Each result is a `RiskOrigin`: the written object, with a
@@ -8,7 +8,6 @@ headline, the cause, and the fields that may be at fault (`suspect_fields`).
 from collections.abc import Iterator
 
 from kschedx.base.record import replace
-from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SAME
 from kschedx.changes.detection import grounds, suspects
@@ -20,13 +19,11 @@ from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
-from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.ecosystem.deploy_tools import ARGO_CD
 from kschedx.rows.refusals import class_rows, refusal_reason, refusal_rows
 
 
 def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
-    """Yield the workloads whose pods are refused, and then the hooks that cannot be created."""
+    """Yield the workloads whose pods are refused."""
     applied = analysis.applied
     # Leave out the CronJobs that were over their quota before the change too.
     newly_over_quota = (
@@ -41,8 +38,6 @@ def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
         target = unreported.pop(origin.object, None)
         facts = PodsNotCreated(applied, target) if target else None
         yield RiskTopic.POD_REFUSED, replace(origin, facts=facts)
-    for origin in _existing_hooks(applied.plan):
-        yield RiskTopic.POD_REFUSED, origin
 
 
 def _invalid_pods(applied: SimulatedApply) -> Iterator[RiskOrigin]:
@@ -117,33 +112,4 @@ def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
                 cause=(why.message,),
                 blames_other_object=isinstance(why, QuotaRefusal),
                 grounds=grounds.of_refusal(why),
-            )
-
-
-def _existing_hooks(plan: ApplyPlan) -> Iterator[RiskOrigin]:
-    """Report hooks that cannot be created because the Job of an earlier run still exists.
-
-    Helm 3 always tries to create the Job, which fails. Other tools apply it instead, which has
-    no effect if the Job has succeeded and is unchanged.
-    """
-    tool_applies_hooks = (
-        plan.release_owners.server_side or plan.manifests.hook_rules.deploy_tool is ARGO_CD
-    )
-    for hook in plan.manifests.hooks:
-        earlier_job = plan.leftover_hook_job(hook)
-        if earlier_job is None:
-            continue
-        write = plan.sync.write_of(hook.item)
-        changes_immutable_field = write and any(
-            refusal.needs_recreation for refusal in write.validation.refusals
-        )
-        # The hook gets by only if the tool applies it over an unchanged Job that has succeeded.
-        if changes_immutable_field or not (tool_applies_hooks and earlier_job.run_counts.succeeded):
-            name = ObjectName.of(earlier_job)
-            why = "it still exists from an earlier run, and its delete policy keeps it"
-            yield RiskOrigin(
-                name,
-                f"as a {hook.event} hook, {name} would not be created",
-                why,
-                grounds=Grounds.only(),
             )

@@ -47,11 +47,11 @@ def wave_obstacles(plan: ApplyPlan) -> Iterator[Obstacle]:
     for item in manifests.items:
         if (
             isinstance(item, KINDS_WITH_PODS)
-            and manifests.hook_rules.is_deployed(item)
+            and manifests.rules_for(ObjectName.of(item).as_tuple).is_deployed(item)
             and replicas_of(item)
         ):
             workload = ObjectName.of(item)
-            for kind, name in _needed_objects(manifests, item):
+            for kind, name in needed_objects(manifests, item):
                 needed = _find_in_later_wave(manifests, workload, kind, name)
                 if needed is not None and _is_missing(plan, kind, name, item):
                     yield _early_workload_obstacle(manifests, workload, needed)
@@ -60,7 +60,7 @@ def wave_obstacles(plan: ApplyPlan) -> Iterator[Obstacle]:
             yield from _check_claim(plan, item)
 
 
-def _needed_objects(manifests: Manifests, item: Object) -> Iterator[tuple[str, str]]:
+def needed_objects(manifests: Manifests, item: Object) -> Iterator[tuple[str, str]]:
     """Yield the kind and name of each object that the workload's pods need in order to start.
 
     The name is empty for a class that the pods do not set.
@@ -134,7 +134,7 @@ def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obst
     for item in manifests.items:
         if not isinstance(item, KINDS_WITH_PODS) or item.namespace != claim.namespace:
             continue
-        if (_CLAIM_KIND, claim.name) not in _needed_objects(manifests, item):
+        if (_CLAIM_KIND, claim.name) not in needed_objects(manifests, item):
             continue
         consumer = _find_in_later_wave(manifests, name, item.kind_name, item.name)
         if consumer is None:

@@ -132,6 +132,12 @@ class Job(Workload, frozen=True, kw_only=True):
             return self.desired_pods
         return self.spec.completions - self.status.succeeded
 
+    def as_succeeded(self) -> Self:
+        """Return the Job with the status that it has once all its pods have succeeded."""
+        complete = WorkloadCondition(type="Complete", status="True")
+        status = JobStatus(succeeded=self.spec.completions or 1, conditions=(complete,))
+        return replace(self, status=status)
+
     def parallel_pods(self, succeeded: int) -> int:
         """Return how many pods the Job runs in parallel once `succeeded` pods have succeeded."""
         spec = self.spec

@@ -44,6 +44,8 @@ class JobController(ReplicaController[Job]):
         self._failed_pods = self.item.status.failed
 
     def desired_pods(self) -> int:
+        if self.item.has_ended:
+            return 0
         if self.owner in self.world.new_workloads:
             return self.item.replicas
         return self.world.initial.count_active_pods(self.owner)
