@@ -16,16 +16,18 @@ from kschedx.base.words import kind_spellings
 from kschedx.input.redact.pseudonyms import split_image
 from kschedx.model.api.field_paths import Path, field_at, is_list_segment
 from kschedx.model.api.meta import Object
+from kschedx.model.api.schema import Value
 from kschedx.model.api.webhooks import AdmissionRequest
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cel.policy_reads import Depth, FieldRead, Steps
 from kschedx.model.snapshot.admission.pod_security import traits_of
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.merging.differences import FieldChange
+from kschedx.replay.apiserver.merging.differences import FieldChange, differences
 from kschedx.replay.apiserver.objects.documents import containers_in, metadata_of
 from kschedx.replay.apiserver.objects.named import RequestedObject
-from kschedx.replay.apiserver.write import Deleted, Write
+from kschedx.replay.apiserver.objects.version import Knowledge, Version
+from kschedx.replay.apiserver.write import Deleted, Write, schema_in
 
 _SECURITY_FIELDS: Final = frozenset(
     {"hostIPC", "hostNetwork", "hostPID", "hostPath", "hostPort", "hostUsers", "securityContext"}
@@ -180,6 +182,9 @@ def requests_of(write: Write, cluster: Snapshot, *, is_scale: bool) -> Iterator[
         yield SeenRequest(write, request._replace(subresource="scale"), [{}])
         return
 
+    if named.earlier_run and named.manifest and old is None:
+        write = _as_change_of_earlier_run(write, dict(named.earlier_run), dict(named.manifest))
+        request = request._replace(operation="CREATE")
     documents = filter(None, (write.after.document, write.before.document))
     label_sets = [metadata_of(document).metadata.labels for document in documents] or [{}]
     has_new_traits = _has_other_traits(old, new, cluster)
@@ -200,6 +205,13 @@ def requests_of(write: Write, cluster: Snapshot, *, is_scale: bool) -> Iterator[
         )
 
 
+def _as_change_of_earlier_run(write: Write, earlier: Value, manifest: Value) -> Write:
+    """Return the creation of a hook as a write that changes only what differs from its last run."""
+    changes = differences(earlier, manifest, schema_in(manifest))
+    before = Version(None, earlier, Knowledge.MANIFEST_ONLY)
+    return replace(write, before=before, compute_changes=lambda: changes, is_fully_compared=True)
+
+
 def _created_for(owner: PodOwner) -> Iterator[_Created]:
     if isinstance(owner, CronJob):
         yield _Created("batch", "jobs", ("spec", "jobTemplate"))
@@ -212,8 +224,8 @@ def _created_for(owner: PodOwner) -> Iterator[_Created]:
 
 
 def _has_other_traits(old: Object | None, new: Object | None, cluster: Snapshot) -> bool:
-    old_traits = old and traits_of(old, cluster)
-    new_traits = new and traits_of(new, cluster)
+    old_traits = traits_of(old, cluster) if old else None
+    new_traits = traits_of(new, cluster) if new else None
     if old_traits is None or new_traits is None:
         return False
     # Places are ignored, since a new container shifts the indexes.

@@ -203,3 +203,11 @@ def test_simulate_upgrade_has_the_doubt_too(tmp_path):
     report = report_of("simulate-upgrade", "deploy/new", "-n", "prod", *edit, *cluster)
 
     assert "policy rules may refuse" in doubts(report)
+
+
+def test_the_doubt_hides_no_doubt_about_an_unread_kind(tmp_path):
+    option, file, _ = running(tmp_path, NAMESPACE, RUNNING, *policy())
+
+    for report in both_reports(tmp_path, named(RUNNING, "other"), cluster=(option, file)):
+        assert doubts(report)
+        assert "ResourceQuota" in messages(report, "not-read")

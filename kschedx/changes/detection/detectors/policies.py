@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
@@ -19,14 +19,16 @@ if TYPE_CHECKING:
     from kschedx.changes.detection.admission_requests import SeenRequest
     from kschedx.changes.detection.validators import PossibleRefusal
 
+ABOUT_POLICY: Final = "policy"
+"""The value of `RiskOrigin.about` for these doubts."""
+
 
 def detect(change: ChangeResult) -> Iterator[Doubt]:
     """Yield one doubt for each write that policies or webhooks may refuse."""
     cluster = change.before
-    has_validators = cluster.all(ValidatingAdmissionPolicy) or cluster.all(
-        ValidatingWebhookConfiguration
-    )
-    if not (has_validators and change.writes):
+    has_policies = bool(cluster.all(ValidatingAdmissionPolicy))
+    has_webhooks = bool(cluster.all(ValidatingWebhookConfiguration))
+    if not ((has_policies or has_webhooks) and change.writes):
         return
     from kschedx.changes.detection.validators import possible_refusals
 
@@ -50,7 +52,7 @@ def _doubt_about(refusals: Sequence[PossibleRefusal], cluster: Snapshot) -> Doub
         f"{first.validator} may refuse {subject}",
         f"it {first.reason}",
         tuple(rows),
-        about="policy",
+        about=ABOUT_POLICY,
         cause=(first.validator, first.reason),  # `check` reports these objects together
     )
     validators = tuple(refusal.validator for refusal in refusals)

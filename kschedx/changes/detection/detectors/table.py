@@ -141,6 +141,8 @@ def _without_idle_doubts(issues: Sequence[Issue]) -> Iterator[Issue]:
 
 def _keeps_from_completing(issue: Issue) -> bool:
     """Return whether an issue says that a change fails or may fail, apart from unread kinds."""
+    if _subject_of(issue) == policies.ABOUT_POLICY:
+        return False  # most such changes pass, so what else is unknown still matters
     if isinstance(issue, Doubt):
         return issue.is_about_outcome and not _subject_of(issue).startswith(ABOUT_UNREAD)
     return issue.code in (RiskCode.REFUSED, RiskCode.STUCK)

@@ -63,6 +63,8 @@ class RequestedObject(Record):
     manifest: Mapping[str, Any] | None = None
     """The object's manifest; None if the command has only a name."""
     file: ManifestFile | None = None
+    earlier_run: Mapping[str, Any] | None = None
+    """For a hook that is created anew, its manifest in the last deploy; None if there is none."""
 
     def __repr__(self) -> str:
         """Show no manifest, which may hold secrets."""
