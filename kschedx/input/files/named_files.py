@@ -30,11 +30,10 @@ def unread_named_files(
     if not named:
         return
     read = _real_paths(name for manifests in inputs for name in manifests.content_by_file)
-    reported = _real_paths(
-        entry.source.file
-        for manifests in inputs
-        for entry in (*manifests.skipped_inputs, *manifests.unrendered)
-    )
+    reported: set[str] = set()
+    for manifests in inputs:
+        reported |= _real_paths(entry.source.file for entry in manifests.skipped_inputs)
+        reported |= _real_paths(entry.source.file for entry in manifests.unrendered)
     for file in named:
         path = os.path.realpath(file.name)
         if path in reported:

@@ -45,7 +45,7 @@ _SAVED_SNAPSHOT: Final = lazy_compile(
     rb'\{"apiVersion":"v1","kind":"List","metadata":\{"annotations":\{"kschedx\.io/'
 )
 """Matches the start of a file that `kschedx snapshot` has saved."""
-_CHARACTERS_PER_BLOCK: Final = 1 << 20
+_CHARACTERS_PER_BLOCK: Final = 1 << 16
 
 
 class Document(Record):
@@ -378,13 +378,15 @@ def to_utf_8(content: bytes, name: str) -> bytes:
             raise KschedxError("not-utf-8", problem, hint="decrypt it first")
     # JSON and YAML have the same rule for telling the encoding from the first bytes.
     encoding = json.detect_encoding(content)
-    if encoding == "utf-8" and content.isascii():  # This saves a copy of most large dumps.
-        return content
-    # As one string, a dump with a single emoji would need four bytes for each character.
-    text = io.TextIOWrapper(io.BytesIO(content), encoding, errors="replace", newline="")
-    converted = io.BytesIO()
-    converted.writelines(map(str.encode, iter(partial(text.read, _CHARACTERS_PER_BLOCK), "")))
-    return converted.getvalue()
+
+    def blocks() -> Iterator[str]:
+        # As one string, a dump with a single emoji would need four bytes for each character.
+        text = io.TextIOWrapper(io.BytesIO(content), encoding, errors="replace", newline="")
+        return iter(partial(text.read, _CHARACTERS_PER_BLOCK), "")
+
+    if encoding == "utf-8" and all("\N{REPLACEMENT CHARACTER}" not in block for block in blocks()):
+        return content  # This saves a copy of a large dump.
+    return b"".join(map(str.encode, blocks()))
 
 
 def _gunzip(content: bytes, name: str, limit: ByteBudget) -> bytes:

@@ -168,6 +168,9 @@ class ValueReader:
             raise KschedxError(
                 "no-kind", f"{self._source(value)}: not a Kubernetes object: it has no kind"
             )
+        if kind == LIST_KIND and value.get("items") and not self._builder.reads_dumps:
+            problem = f"{self._source(value)}: the items of this List are not a list"
+            raise KschedxError("not-an-object", problem, hint="begin each item with a dash")
         if not kind.endswith(LIST_KIND):  # a List gets here only if it has no list of items
             self._builder.add_unknown_kind(api_version, kind, value, self._source(value))
 

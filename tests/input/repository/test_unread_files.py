@@ -76,9 +76,16 @@ def test_skip_other_files_passes_over_values_but_not_over_an_unread_manifest():
 
 
 @pytest.mark.parametrize(
-    "text", ["[{op: add}]", "[web]", "{apiVersion: v1, kind: List, items: [{metadata: {name: a}}]}"]
+    "text",
+    [
+        "[{op: add}]",
+        "[web]",
+        "{apiVersion: v1, kind: List, items: [{metadata: {name: a}}]}",
+        "{apiVersion: v1, kind: List, items: {kind: Pod}}",
+        "{kind: List, items: [" * 6 + "{kind: Pod}" + "]}" * 6,
+    ],
 )
-def test_named_list_of_other_things_than_objects_is_an_error(text):
+def test_named_list_whose_items_are_not_read_is_an_error(text):
     write({"web.yaml": WEB, "list.yaml": text})
 
     answer = check("web.yaml", "list.yaml")
