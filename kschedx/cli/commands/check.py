@@ -415,8 +415,9 @@ def _add_notes_on_settings(
 def _write_baseline(findings: "Sequence[Finding]", path: str) -> None:
     """Save the findings to the baseline file, as accepted."""
     from kschedx.findings import baseline
-    from kschedx.input.files.save import write_snapshot_file
+    from kschedx.input.files.save import require_replaceable, write_snapshot_file
 
+    require_replaceable(Path(path), "baseline")
     accepted = json.dumps(baseline.to_document(findings), indent=2) + "\n"
     write_snapshot_file([accepted.encode()], Path(path))
     counted = format_count(len(findings), "finding")
