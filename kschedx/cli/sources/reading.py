@@ -76,6 +76,7 @@ def read_cluster_and_setup(
     with_operators: bool = True,
     with_head_start: bool = False,
     takes_excerpts: bool = False,
+    takes_cut_off: bool = False,
     with_reactions: bool = True,
     preemptor: str = "",
     writes: bool = False,
@@ -98,6 +99,7 @@ def read_cluster_and_setup(
         with_head_start: Whether to index the pods of a live cluster while they still arrive.
         takes_excerpts: Whether to accept objects of which some fields are unknown, such as those
             from the pasted output of `kubectl get pods`.
+        takes_cut_off: Whether a file of -f that lacks its end gets a warning, and is not refused.
         with_reactions: Whether to simulate how controllers react to --with and --without.
         preemptor: The target of `kschedx preempt`, so that the Events of its victims can be read.
         writes: Whether the command simulates applying manifests. These may be of any kind, so the
@@ -137,6 +139,7 @@ def read_cluster_and_setup(
                 namespace=namespace,
                 on_read=on_read,
                 keeps_unread=writes,
+                takes_cut_off=takes_cut_off,
             )
     else:
         # A user who may not list all pods can still get an answer from a single namespace, unless
