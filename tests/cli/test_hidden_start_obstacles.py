@@ -24,6 +24,7 @@ TUNING = {"envFrom": [{"configMapRef": {"name": "tuning"}}]}
 
 
 STUCK = deployment(template(), template("runer", **TUNING))
+STARTED_WITH_IT = deployment(template(**TUNING), template("runer", image="app:2", **TUNING))
 
 
 def test_partial_repair_is_stuck_at_the_missing_config_map(tmp_path: Path) -> None:
@@ -52,8 +53,8 @@ def test_old_ready_pods_do_not_vouch_for_a_new_invalid_image(tmp_path: Path) -> 
         pytest.param(STUCK, id="no ConfigMaps in the dump"),
         pytest.param([*STUCK, *LISTED, config_map("tuning")], id="it exists"),
         pytest.param(
-            [*deployment(template(**TUNING), template("runer", image="app:2", **TUNING)), *LISTED],
-            id="an old pod has started with it",
+            [*STARTED_WITH_IT, config_map("other")],
+            id="an old pod has started with it, and the dump may have only some",
         ),
     ],
 )
@@ -63,6 +64,12 @@ def test_repair_recovers_unless_the_object_is_shown_to_be_missing(
     text = text_of(ask_about(tmp_path, objects, "try", command))
     assert text.startswith("OK:")
     assert "recovers" in text
+
+
+def test_old_ready_pods_do_not_vouch_for_what_a_whole_list_lacks(tmp_path: Path) -> None:
+    text = text_of(ask_about(tmp_path, [*STARTED_WITH_IT, *LISTED], "try", CORRECT_ACCOUNT))
+    assert text.startswith("Stuck:")
+    assert MISSING in text
 
 
 def test_snapshot_file_does_not_show_that_an_object_is_missing(tmp_path: Path) -> None:
