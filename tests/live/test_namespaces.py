@@ -208,9 +208,12 @@ def test_a_custom_kind_that_cannot_be_listed_is_unread(
     with node_pools(desk, versions, **more):
         assert desk.run("kubectl", ["get", "pods"]).returncode == 0
         done = desk.run("kschedx", ["why", "big"])
-        saved = report(desk, "snapshot all.json")
+        if more:  # the status 500 may pass, so no snapshot is saved without the kind
+            assert desk.run("kschedx", ["snapshot", "failed.json"]).returncode == 3
+        else:
+            assert "NodePool" in report(desk, "snapshot all.json")["unread"]
 
-    assert (done.returncode, "NodePool" in saved["unread"]) == (0, True)
+    assert done.returncode == 0
     assert f"not read, because {note}" in done.stderr
 
 

@@ -13,6 +13,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.words import join_few_names
 from kschedx.model.api.event import Event
 from kschedx.model.api.lease import Lease
+from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import KUEUE_WORKLOAD, POD_GROUP
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.events import workloads_lacking_pods
@@ -91,7 +92,8 @@ def require_reads_for_any_question(snapshot: Snapshot) -> None:
 
 def _kinds_of_owners(snapshot: Snapshot) -> set[str]:
     """Return the names of the known kinds that own a pod or a workload."""
-    items = (item for kind in (Pod, *POD_OWNERS) for item in snapshot.all(kind).values())
+    owned_kinds: tuple[type[Object], ...] = (Pod, *POD_OWNERS)
+    items = (item for kind in owned_kinds for item in snapshot.all(kind).values())
     references = (owner for item in items for owner in item.metadata.owner_references)
     kinds = (kind_of(owner.api_version, owner.kind) for owner in references)
     return {kind.name for kind in kinds if kind is not None}

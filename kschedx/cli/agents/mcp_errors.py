@@ -3,8 +3,6 @@
 An agent acts on any answer, so the tools are as strict as the commands are with `--exit-code`.
 """
 
-from mcp.server.mcpserver.exceptions import ToolError
-
 from kschedx.answers.question.failed_reads import (
     require_reads_for_all_clear,
     require_reads_for_report,
@@ -19,10 +17,10 @@ from kschedx.output.reports.simulation import SimulationReport
 from kschedx.output.reports.upgrade import RolloutList
 
 
-def tool_error(error: KschedxError) -> ToolError:
+def describe_error(error: KschedxError) -> str:
     """Return the error for an agent, with the code, the message and the hint."""
     text = "\n".join(map(_message_with_hint, (error, *error.parts)))
-    return ToolError(f"error[{error.code}]: {text}")
+    return f"error[{error.code}]: {text}"
 
 
 def _message_with_hint(error: KschedxError) -> str:

@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from typing import Annotated, Final, Literal, NamedTuple
 
 from mcp.server import MCPServer
+from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import ToolAnnotations
 from pydantic import Field
 
@@ -39,7 +40,7 @@ from kschedx.changes.deploy.kubectl.reader import Readers, Script
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.cli.agents.mcp_errors import require_reads_for_tool, tool_error
+from kschedx.cli.agents.mcp_errors import describe_error, require_reads_for_tool
 from kschedx.cli.agents.mcp_parameters import (
     AS_KUBECTL,
     AddNodes,
@@ -490,7 +491,7 @@ class Tools:
                     return render_brief(report, self._cluster.source, what_if_note)
                 return render_proof(report, proof)
             except KschedxError as error:
-                raise tool_error(error) from None
+                raise ToolError(describe_error(error)) from None
 
     def _cache_report(self, key: object, report: BriefReport) -> None:
         """Store the report as the newest one, and drop the oldest if the cache is too large."""

@@ -130,6 +130,7 @@ def why(
         events=EventsToRead.ASKED,
         with_head_start=True,
         takes_excerpts=True,
+        takes_cut_off=not exit_code,
     )
     from kschedx.answers.pending.why import WhyQuestion
     from kschedx.answers.pending.why import why as build_report
