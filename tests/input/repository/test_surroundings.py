@@ -175,3 +175,97 @@ def test_a_deadlock_that_the_change_brings_is_an_error():
     write(with_claim("ReadWriteOncePod", "64Mi"))
 
     assert any(each.startswith("error") for each in levels())
+
+
+def quota(amount, namespace="prod"):
+    spec = {"hard": {"requests.memory": amount}}
+    return resource("v1", "ResourceQuota", "all", namespace, spec=spec)
+
+
+POD = next(documents(web("1Gi"), "")).value["spec"]
+
+
+def cron_job(name="nightly"):
+    template = {"spec": POD["template"]["spec"] | {"restartPolicy": "Never"}}
+    spec = {"schedule": "0 2 * * *", "jobTemplate": {"spec": {"template": template}}}
+    return resource("batch/v1", "CronJob", name, "prod", spec=spec)
+
+
+MAKERS_OF_PODS = {
+    "CronJob": cron_job(),
+    "CloneSet": resource("apps.kruise.io/v1alpha1", "CloneSet", "web", "prod", spec=POD),
+    "Rollout": resource(
+        "argoproj.io/v1alpha1", "Rollout", "web", "prod", spec=POD | {"strategy": {"canary": {}}}
+    ),
+    "ReplicaSet": resource("apps/v1", "ReplicaSet", "web", "prod", spec=POD),
+    "Cluster": resource(
+        "postgresql.cnpg.io/v1",
+        "Cluster",
+        "web",
+        "prod",
+        spec={
+            "instances": 1,
+            "storage": {"size": "1Gi"},
+            "resources": {"requests": {"memory": "1Gi"}},
+        },
+    ),
+    "Shop": resource("example.com/v1", "Shop", "web", "prod", spec=POD),
+}
+
+
+def change_quota(neighbour, folder, amount):
+    """Return the report on a new amount of the quota, whose neighbour is in `folder`."""
+    files = {"tenant/a.yaml": quota("8Gi"), f"{folder}/b.yaml": neighbour}
+    commit(files if folder == "tenant" else applications("tenant", folder) | files)
+    write({"tenant/a.yaml": quota(amount)})
+    return report(*CHECK)
+
+
+@pytest.mark.parametrize("folder", ["tenant", "web"])
+@pytest.mark.parametrize("kind", MAKERS_OF_PODS)
+def test_quota_below_any_kind_that_makes_pods_is_not_ok(kind, folder):
+    answer = change_quota(MAKERS_OF_PODS[kind], folder, "512Mi")
+
+    assert answer["assessment"]["verdict"] != "ok"
+    assert f"{kind} prod/" in str(answer)
+
+
+@pytest.mark.parametrize("folder", ["tenant", "web"])
+def test_lower_quota_that_has_room_for_a_cron_job_is_ok(folder):
+    assert change_quota(cron_job(), folder, "1Gi")["assessment"]["verdict"] == "ok"
+
+
+def test_cron_job_that_outgrows_its_quota_is_an_error():
+    commit({"tenant/a.yaml": quota("1Gi"), "tenant/b.yaml": cron_job()})
+    write({"tenant/b.yaml": cron_job().replace("1Gi", "2Gi")})
+
+    assert levels() == ["error not-created"]
+
+
+BROKEN = f"{web('1Gi')}\nbad: [\n"
+
+
+@pytest.mark.parametrize(
+    ("neighbour", "folder", "amount", "verdict"),
+    [
+        pytest.param(BROKEN, "tenant", "2Gi", "not-checked", id="lowered"),
+        pytest.param(BROKEN, "web", "2Gi", "not-checked", id="lowered, in another application"),
+        pytest.param(BROKEN, "tenant", "16Gi", "ok", id="raised"),
+        pytest.param(BROKEN, "web", "16Gi", "ok", id="raised, in another application"),
+        pytest.param(BROKEN.replace("prod", "other"), "tenant", "2Gi", "ok", id="other namespace"),
+    ],
+)
+def test_lowered_quota_beside_an_unreadable_workload_is_not_checked(
+    neighbour, amount, verdict, folder
+):
+    answer = change_quota(neighbour, folder, amount)
+
+    assert answer["assessment"]["verdict"] == verdict
+    assert ("cannot be read" in str(answer)) == (verdict != "ok")
+
+
+def test_changed_workload_beside_an_unreadable_quota_is_not_checked():
+    commit({"tenant/a.yaml": f"{quota('1Gi')}\nbad: [\n", "tenant/b.yaml": web()})
+    write({"tenant/b.yaml": web("2Gi")})
+
+    assert levels() == ["note not-checked"]
