@@ -418,6 +418,7 @@ class _Search(Record, dict=True):
         rows = (
             *self._rows(harmless_limit, completing_limit, failing, completing),
             *self.setup.doubt_rows(self.snapshot),
+            *self.options.rows,
         )
         # A ceiling that is the API server's own limit is a true maximum.
         may_be_higher = (reached_ceiling and completing != self._server_limit) or is_next_unknown
