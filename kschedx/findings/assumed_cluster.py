@@ -38,6 +38,7 @@ from kschedx.model.api.selectors import (
 from kschedx.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec, StorageClass
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.mutations.mutation import containers_of
+from kschedx.model.cluster.scheduling.kubelet_features import features_needed_by_any
 from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE, RequiredNodeAffinity
 from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.views.node_view import NodeView
@@ -278,7 +279,7 @@ def _pools_selected_by(pods: Iterable[Pod]) -> list[_LabelChoices]:
 
 
 def _make_nodes(pods: Sequence[Pod], pools: Sequence[_LabelChoices], count: int) -> list[Node]:
-    """Return `count` nodes for each pool, with every resource and topology label that `pods` use.
+    """Return `count` nodes for each pool, with each resource, topology label and feature of `pods`.
 
     A pool that selects nodes by name gets exactly the named nodes instead.
     """
@@ -293,6 +294,9 @@ def _make_nodes(pods: Sequence[Pod], pools: Sequence[_LabelChoices], count: int)
         _USUAL_LABELS
     )
 
+    features = features_needed_by_any([pod.spec for pod in pods])
+    status = NodeStatus(capacity, capacity, declared_features=features)
+
     nodes: dict[str, Node] = {}
     for pool in pools or [_USUAL_LABELS]:
         node_count = len(pool.get(HOSTNAME, ())) or count
@@ -303,9 +307,7 @@ def _make_nodes(pods: Sequence[Pod], pools: Sequence[_LabelChoices], count: int)
             labels = dict.fromkeys((HOSTNAME, *sorted(other_topology_keys)), name) | pool_labels
             if name in nodes:
                 labels |= nodes[name].labels  # several pools name this node
-            nodes[name] = Node(
-                metadata=ObjectMeta(name, labels=labels), status=NodeStatus(capacity, capacity)
-            )
+            nodes[name] = Node(metadata=ObjectMeta(name, labels=labels), status=status)
     return list(nodes.values())
 
 
