@@ -371,7 +371,13 @@ def compare_with_base(
         or any(comparison.has_same_cause(old, finding) for finding in workload_problems)
     ]
 
-    new = worse_than(findings, _hiding_findings(base_findings, base_plan, plan.manifests))
+    # A wrong value that becomes another wrong one is this change's mistake.
+    hiding = (
+        old
+        for old in _hiding_findings(base_findings, base_plan, plan.manifests)
+        if not (is_error(old) and comparison.changes_value_at_fault(old))
+    )
+    new = worse_than(findings, hiding)
     known = [finding for finding in findings if finding not in new]
     if change.is_since_commit:
         # With --base-ref, no error of the base may fail the change, so each becomes a warning.

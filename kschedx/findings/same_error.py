@@ -5,7 +5,7 @@ cannot decide that, because they may omit the amount that has changed. So this c
 `Grounds`, and the values that the two versions of the manifests have in the fields concerned.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from kschedx.base.record import Record
@@ -47,15 +47,36 @@ class ErrorComparison(Record):
             return False  # nothing shows that it is unchanged
         return list(_inputs_of(old, self.base)) == list(_inputs_of(old, self.plan))
 
+    def changes_value_at_fault(self, old: Finding) -> bool:
+        """Return whether the change gives another value to a field that the base's error names."""
+        fields = old.grounds.fields
+        return _field_values(fields, old, self.base) != _field_values(fields, old, self.plan)
+
+
+def _field_values(fields: Iterable[SuspectField], error: Finding, plan: ApplyPlan) -> list[object]:
+    """Return what an apply has in these fields, as far as it can matter for the error."""
+    ignored = _ignored_keys(error)
+    return [
+        # null is the same as unset.
+        [
+            _without(ignored, value)
+            for value in _values_of(field, error, plan.manifests)
+            if value is not None
+        ]
+        for field in fields
+    ]
+
+
+def _ignored_keys(error: Finding) -> frozenset[str]:
+    return _CONTENT if error.topic.prevents_scheduling else _CONTENT | _SIZE
+
 
 def _inputs_of(error: Finding, plan: ApplyPlan) -> Iterator[object]:
     """Yield the parts of an apply that the error depends on, or may depend on."""
     manifests = plan.manifests
     grounds = error.grounds
-    ignored = _CONTENT if error.topic.prevents_scheduling else _CONTENT | _SIZE
-    for field in grounds.fields or (() if grounds.is_complete else error.suspect_fields):
-        values = _values_of(field, error, manifests)
-        yield [_without(ignored, value) for value in values if value is not None]  # null is unset
+    fields = grounds.fields or (() if grounds.is_complete else error.suspect_fields)
+    yield _field_values(fields, error, plan)
     if grounds.is_complete:
         return
 
@@ -63,6 +84,7 @@ def _inputs_of(error: Finding, plan: ApplyPlan) -> Iterator[object]:
     write = plan.sync.writes.get(error.object)
     yield write.dry_run.server_message if write else ""
 
+    ignored = _ignored_keys(error)
     # A change of the pod template does not make the refusal of another field another one.
     is_in_template = any("template" in field.path for field in grounds.fields)
     if error.topic is RiskTopic.IMMUTABLE_FIELD and not is_in_template:

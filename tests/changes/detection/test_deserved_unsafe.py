@@ -6,7 +6,7 @@ import pytest
 
 from tests.changes.detection.failing_clusters import ClusterFile, in_zones
 from tests.changes.detection.manifests import deployment as manifest_of
-from tests.changes.detection.manifests import running, saved
+from tests.changes.detection.manifests import manifest, running, saved
 from tests.changes.detection.recordings import merged
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, deployment
@@ -75,8 +75,8 @@ def test_a_rollout_that_a_snapshot_cannot_show_is_a_doubt(tmp_path, command):
     cluster = ClusterFile(tmp_path, *in_zones(a=1), *web)
     snapshot = str(tmp_path / "snapshot.json")
     ask(*cluster.arguments(f"snapshot {snapshot}"))
-    manifest = {key: web[0][key] for key in ("apiVersion", "kind", "spec")}
-    file = saved(tmp_path, manifest | {"metadata": {"name": "web"}})
+    fields = {key: web[0][key] for key in ("apiVersion", "kind", "spec")}
+    file = saved(tmp_path, fields | {"metadata": {"name": "web"}})
     verb, *words = command.split()
 
     code, out, _ = ask(verb, "-f", snapshot, "-o", "json", *words, file)
@@ -110,3 +110,23 @@ def test_check_fails_for_a_secret_that_a_dump_lacks(tmp_path):
     item = manifest_of({"envFrom": [{"secretRef": {"name": "database"}}]})
 
     assert checked(tmp_path, item, options=running(tmp_path, other)) == ("stuck", ["error"], 1)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "result"), [("tcp", ("ok", [], 0)), ("Tcp", ("refused", ["error"], 1))]
+)
+def test_a_wrong_value_of_the_base_counts_once_the_change_touches_it(tmp_path, protocol, result):
+    def with_port(protocol, image):
+        return manifest_of({"image": image, "ports": [{"containerPort": 80, "protocol": protocol}]})
+
+    options = "--no-cluster", "--base", saved(tmp_path, with_port("tcp", "a:1"), name="base.json")
+
+    assert checked(tmp_path, with_port(protocol, "a:2"), options=options) == result
+
+
+def test_a_claim_that_may_be_pruned_is_not_checked(tmp_path):
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    claim = manifest("v1", "PersistentVolumeClaim", spec=spec)
+    options = "--no-cluster", "--base", saved(tmp_path, manifest_of(), claim, name="base.json")
+
+    assert checked(tmp_path, manifest_of(), options=options) == ("not-checked", ["note"], 0)
