@@ -1,4 +1,4 @@
-"""Masks secrets in the error messages and patches that kschedx quotes from a repository.
+"""Masks secrets in the error messages that kschedx quotes from a repository.
 
 The output of `kschedx check` often ends up in a CI log or a pull request. An error of helm or
 kustomize can quote whole objects, including passwords. `secrets_in` finds the secret values in the
@@ -50,6 +50,8 @@ _OBJECT_ID: Final = lazy_compile(
 """Matches an object's identity as kustomize prints it, in Go syntax: kind, name and namespace."""
 _GO_POINTERS: Final = lazy_compile(r" &\{(?:0x[0-9a-f]+|<nil>| )+\}")
 """Matches a Go struct of memory addresses, which tells the user nothing."""
+_ITERATED_VALUE: Final = lazy_compile(r"(?s)(?<=range can't iterate over ).*")
+"""Matches the value that Go's templates quote if it is no list or map."""
 _ERROR_PREFIX: Final = lazy_compile(r"(?s).*recursed accumulation of path '[^']*': |^Error: ")
 """Matches what precedes the actual error: "Error: ", or kustomize's chain of nested folders."""
 
@@ -120,6 +122,7 @@ def safe_message(program: str, errors: str, secrets: Iterable[str]) -> str:
     text = _ERROR_PREFIX.sub("", text, count=1)
     text = _EMPTY_NAME_PART.sub("", text)
     text = _GO_POINTERS.sub("", text)
+    text = _ITERATED_VALUE.sub("a single value", text)
     # An object's name is in braces, so it must be rewritten before all text in braces is dropped.
     text = _OBJECT_ID.sub(_object_name, text)
     text = _DUMP.sub("...", text)

@@ -269,7 +269,7 @@ class _Reader:
                 else resolve_scalar(text)
             )
             if type(value) not in types:
-                raise self._error(event, f"{text[:60]!r} is not a valid !!{tag.removeprefix(_TAG)}")
+                raise self._error(event, f"the value is not a valid !!{tag.removeprefix(_TAG)}")
             return value
         if tag == f"{_TAG}binary":
             try:

@@ -233,3 +233,21 @@ def test_a_patch_lacks_the_marker_and_applies(name):
 
 def _texts():
     return (path.read_text() for path in Path().rglob("*.yaml"))
+
+
+UNREADABLE = {
+    "a wrong tag": {"a.yaml": f"{SECRET}stringData:\n  a: !!int {MARKER}\n"},
+    "no base64": {"a.yaml": f"{WEB}---\n{SECRET}data: {{a: {MARKER}!}}\n"},
+    "a remote base": {"kustomization.yaml": f"resources: [https://a:{MARKER}@a.test/a.git]"},
+    "a value that is no list": chart(
+        "app",
+        **{"values.yaml": f"a: {MARKER}", "templates/app.yaml": "{{ range .Values.a }}{{ end }}"},
+    ),
+}
+
+
+@pytest.mark.parametrize("name", UNREADABLE)
+def test_no_error_about_a_file_has_the_marker(name):
+    write(UNREADABLE[name])
+
+    assert leaks("check", ".", "--no-cluster", "--details") == []
