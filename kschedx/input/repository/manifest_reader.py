@@ -14,6 +14,7 @@ file. Its `failure_reason` is empty if rendering was not tried.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import count
 from typing import Final
@@ -21,6 +22,7 @@ from typing import Final
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, printable
+from kschedx.input.files.deployer import Deployer
 from kschedx.input.files.gitops_objects import GITOPS_KINDS
 from kschedx.input.files.manifest import Manifest, ManifestKey
 from kschedx.input.files.manifest_builder import (
@@ -29,7 +31,6 @@ from kschedx.input.files.manifest_builder import (
     SkippedInput,
 )
 from kschedx.input.files.manifests import (
-    Deployer,
     Manifests,
     find_read_error,
     manifests_of,
@@ -229,6 +230,7 @@ class ManifestReader:
         items: dict[Name, tuple[Build, Item]] = {}
         notes: list[str] = []
         numbers = count()
+        counts = Counter[Name]()
         for rendering, name in builds:
             if name not in rendering.builds:  # it exists only in the other version
                 continue
@@ -241,6 +243,7 @@ class ManifestReader:
                 continue
             output = rendering.outputs.get(name, BuildOutput())
             problems += self._problems(build, output)
+            counts.update(item.name for item in output.items)
             build_items = {
                 _identity_of(item, next(numbers)): (build, item)
                 for item in output.items
@@ -278,6 +281,10 @@ class ManifestReader:
             custom_resources=custom,
             rendered_gitops_objects=gitops_objects_of(builds, self._repository, self._namespace),
             deployers=deployers,
+            defined_twice={
+                *manifests.defined_twice,
+                *(self._key_of(item) for _, item in items.values() if counts[item.name] > 1),
+            },
             skipped_inputs=(*manifests.skipped_inputs, *unread),
             unrendered=(*manifests.unrendered, *unrendered),
             all_objects=replace(manifests.all_objects, warnings=warnings),
@@ -532,6 +539,7 @@ def _deployer(build: Build, item: Item) -> Deployer:
         _deployer_name(build.name),
         tool=ARGO_CD if build.name.kind == "Application" else flux_tool,
         has_waves=flux_tool is None,
+        may_be_helm=isinstance(build, HelmBuild),
         is_server_side=FLUX.tracking_key in build.labels,
         creates_namespace=build.creates_namespace,
         kept_fields=tuple(field.path for field in build.kept_fields if field.applies_to(item)),
