@@ -34,7 +34,9 @@ from kschedx.input.repository.downloads import Downloads
 from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.optional_patches import with_optional_patches
 from kschedx.input.repository.problems import (
+    UNKNOWN_VARIABLE,
     NotRenderedError,
+    OutOfReachError,
     RenderError,
 )
 from kschedx.input.repository.programs import (
@@ -183,7 +185,13 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
                     "which Flux refuses since kustomize-controller 1.9"
                 )
             text = self.variables.substitute_in_object(text)
-        items = items_in(text, str(self.name))
+        try:
+            items = list(items_in(text, str(self.name)))
+        except RenderError as error:
+            # A variable that is left may stand for a part of the syntax, such as a quote.
+            if self.variables is not None and not self.variables.is_complete and b"${" in text:
+                raise OutOfReachError(UNKNOWN_VARIABLE) from error
+            raise
         return (replace(self._with_source(item), doubt=doubt) for item in items)
 
     def _with_source(self, item: Item) -> Item:

@@ -179,6 +179,10 @@ class Rendering:
                     min(missing, key=lambda name: name.name != flux_sources.FLUX_SYSTEM_SOURCE)
                 )
 
+    def peek_at_output(self, name: Name) -> BuildOutput:
+        """Return the output of a build. One that has not run stays pending, and is not followed."""
+        return self.outputs.get(name) or self._renderer.outputs([self.builds[name]])[0]
+
     def dependency_chain(self, name: Name) -> list[Name]:
         """Return `name` and the names of all builds that this build depends on, nearest first."""
         chain = [name]
