@@ -238,6 +238,15 @@ def test_a_secret_that_the_change_brings_back_is_harmless(serve, words):
     assert (code, screen[:3]) == (0, "OK:")
 
 
+def test_a_secret_that_a_volume_may_create_is_only_a_doubt(serve):
+    volume = {"name": "vault", "csi": {"driver": "secrets-store.csi.k8s.io"}}
+    serve([node("n1"), *needing(deployment("web", "1", volumes=[volume]), "db")])
+    code, screen = said("try", "kubectl scale deploy/web --replicas=1")
+
+    assert (code, screen.partition(":")[0]) == (0, "Not checked")
+    assert "Secret db" in screen
+
+
 def test_a_patch_does_not_bring_a_secret_back(serve):
     serve(cluster())
     patch = """kubectl patch secret db -p '{"stringData":{"password":"y"}}'"""

@@ -33,9 +33,10 @@ from kschedx.model.cluster.startup.start_obstacles import KeyMismatch, StartObst
 from kschedx.model.cluster.startup.start_progress import StartProgress
 from kschedx.model.cluster.startup.started_pods import has_started, sources_of
 from kschedx.model.cluster.status.needs import NeedKind
-from kschedx.model.cluster.workloads.ownership import pods_of
+from kschedx.model.cluster.workloads.ownership import pods_of, templates_of
 from kschedx.model.cluster.workloads.revisions import revisions_of
 from kschedx.model.cluster.workloads.rollbacks import has_ready_pod
+from kschedx.model.ecosystem.secret_drivers import SECRET_MAKING_DRIVERS
 from kschedx.model.snapshot.admission.requirements import (
     RequiredObject,
     binary_keys_in,
@@ -255,10 +256,18 @@ class RequiredObjects(Record, dict=True):
             )
         lacking = wanted.without_key if keys is None else wanted
         # A Job or an operator that the change starts may still create the object.
-        return (
-            lacking,
-            _Lack.NOT_MADE_YET if namespace in cluster.may_gain_objects else _Lack.ABSENT,
+        may_be_made = namespace in cluster.may_gain_objects or (
+            keys is None and wanted.kind == "Secret" and self._mounts_secret_driver()
         )
+        return lacking, _Lack.NOT_MADE_YET if may_be_made else _Lack.ABSENT
+
+    def _mounts_secret_driver(self) -> bool:
+        """Return whether the pods have a volume whose driver may create the Secrets they need."""
+        if not isinstance(self.source, Workload | Pod):
+            return False
+        specs = (template.spec for template in templates_of(self.source))
+        drivers = (volume.csi.driver for spec in specs for volume in spec.volumes if volume.csi)
+        return not SECRET_MAKING_DRIVERS.isdisjoint(drivers)
 
     def _is_in_use(self, wanted: RequiredObject) -> bool:
         """Return whether the workload before the change, or any Ready pod, required `wanted`."""
