@@ -6,10 +6,7 @@ a pod. What a request shares with the running workload is taken to be admitted a
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cache
 from typing import Any, Final, NamedTuple
-
-from msgspec.inspect import StructType, UnionType, VarTupleType, type_info
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import kind_spellings
@@ -18,10 +15,10 @@ from kschedx.model.api.field_paths import Path, field_at, is_list_segment
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.api.webhooks import AdmissionRequest
-from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cel.policy_reads import Depth, FieldRead, Steps
 from kschedx.model.snapshot.admission.pod_security import traits_of
+from kschedx.model.snapshot.allow_list import saved_part_of_path
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.merging.differences import FieldChange, differences
 from kschedx.replay.apiserver.objects.documents import containers_in, metadata_of
@@ -39,7 +36,6 @@ _FIELDS_IN_TRAITS: Final = (_SECURITY_FIELDS - {"securityContext"}) | {
 }
 """The fields whose change a snapshot file shows, as it has the traits of Pod Security."""
 _DEFAULT_REGISTRY: Final = "docker.io"
-_type_info: Final = cache(type_info)
 
 
 class SeenRequest(Record):
@@ -129,7 +125,7 @@ class SeenRequest(Record):
             is_only_context = steps[-1:] == ("securityContext",) and read.depth is Depth.PRESENCE
             if is_only_context or not _FIELDS_IN_TRAITS.isdisjoint(steps):
                 continue
-            saved = _saved_part(type(old), steps)
+            saved = saved_part_of_path(type(old), steps)
             if saved == steps or steps in (("kind",), ("apiVersion",)):
                 continue
             # A policy for several kinds also reads paths that this kind does not have.
@@ -213,7 +209,7 @@ def _as_change_of_earlier_run(write: Write, earlier: Value, manifest: Value) -> 
 
 
 def _created_for(owner: PodOwner) -> Iterator[_Created]:
-    if isinstance(owner, CronJob):
+    if owner.runs_on_schedule:
         yield _Created("batch", "jobs", ("spec", "jobTemplate"))
         yield _Created("", "pods", ("spec", "jobTemplate", "spec", "template"))
     elif isinstance(owner, Workload):
@@ -230,22 +226,6 @@ def _has_other_traits(old: Object | None, new: Object | None, cluster: Snapshot)
         return False
     # Places are ignored, since a new container shifts the indexes.
     return {code for code, _ in old_traits} != {code for code, _ in new_traits}
-
-
-def _saved_part(kind: type[Object], steps: Steps) -> Steps:
-    """Return the start of a field's path, as far as a snapshot file has these fields."""
-    info: Any = _type_info(kind)
-    for position, step in enumerate(steps):
-        if isinstance(info, UnionType):  # an optional field
-            info = info.types[0]
-        if isinstance(info, VarTupleType):
-            info = info.item_type
-        if not isinstance(info, StructType):  # a map, such as the labels, is saved whole
-            break
-        info = next((field.type for field in info.fields if field.encode_name == step), None)
-        if info is None or step == "annotations":
-            return steps[:position]
-    return steps
 
 
 def _steps_of(path: Path) -> Steps:

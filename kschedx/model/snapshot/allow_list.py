@@ -496,6 +496,26 @@ def _with_nested_types(classes: Iterable[Any]) -> Mapping[Any, tuple[types.Field
     return fields_by_class
 
 
+def saved_part_of_path(kind: type[Struct], steps: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the start of a field's path, as far as a snapshot file has these fields.
+
+    The path has the names of the JSON, and no steps for the items of lists.
+    """
+    fields = _fields_of(kind)
+    for position, step in enumerate(steps):
+        info = next((field.type for field in fields if field.encode_name == step), None)
+        if info is None or step == "annotations":
+            return steps[:position]
+        if isinstance(info, types.UnionType):  # an optional field
+            info = info.types[0]
+        if isinstance(info, types.VarTupleType):
+            info = info.item_type
+        if not isinstance(info, types.StructType):  # a map, such as the labels, is saved whole
+            break
+        fields = info.fields
+    return steps
+
+
 def _allowed_annotations(annotations: StringMap) -> StringMap:
     """Return the annotations that may be saved, with their values reduced where necessary."""
     allowed = {}

@@ -38,3 +38,7 @@ def test_a_new_node_of_karpenter_has_the_features_of_the_newest_one(old, new, tm
     cluster = saved(tmp_path, node_pool(cpu=100), *nodes, name="cluster.json")
 
     assert (verdict(tmp_path, "-f", cluster, "--complete") == "ok") is bool(new)
+
+
+def test_assumed_nodes_have_the_features_that_the_pods_need(tmp_path):
+    assert verdict(tmp_path, "--no-cluster") == "ok"

@@ -10,9 +10,10 @@ from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Risk, RiskCode, RiskTopic
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.write import Write
 from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
@@ -35,6 +36,14 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     for refusals in possible_refusals(change):
         doubt = _doubt_about(refusals, cluster)
         yield replace(doubt, script_line=change.line_of(refusals[0].seen.write))
+
+
+def risk_of_refused_pods(write: Write) -> Risk:
+    """Return the risk for a write whose pod the real API server has refused in a dry run."""
+    name = without_api_group(write.name)
+    headline = f"the API server would refuse the pods of {name}"
+    origin = RiskOrigin(name, headline, write.dry_run.pod_refusal, about="invalid")
+    return Risk.of(RiskCode.STUCK, RiskTopic.POD_REFUSED, origin)
 
 
 def _doubt_about(refusals: Sequence[PossibleRefusal], cluster: Snapshot) -> Doubt:
