@@ -85,8 +85,10 @@ def fields_for_invalid(refused: InvalidField) -> tuple[SuspectField, ...]:
         for key in refused.path or refused.field.split(".")
     )
     # Nothing is known about the value of an unknown field, so it may be a credential too.
+    # A malformed variable, such as `name: A=b`, can have its value in any of its fields.
+    is_free_text = not _FREE_TEXT.isdisjoint(path) or "env" in path[-3:]
     may_be_secret = refused.fault is ValidationFault.UNKNOWN_FIELD or (
-        refused.fault is ValidationFault.VALUE and not _FREE_TEXT.isdisjoint(path)
+        refused.fault is ValidationFault.VALUE and is_free_text
     )
     suspects = []
     for length in range(len(path), 0, -1):
