@@ -135,7 +135,7 @@ def test_template_with_a_request_above_its_limit_is_refused_and_stops_no_pod():
 
     code, screen, _ = ask(*words)
 
-    assert (code, "Harm" in Screen.of(screen).rows) == (1, False)
+    assert (code, "Harm" in Screen.of(screen).rows) == (3, False)
     assert re.search("refused.* embedder requests 2 .*limit of 1", Screen.of(screen).verdict)
 
 
