@@ -25,7 +25,7 @@ _MAX_NAMED: Final = 3
 
 
 class Assumption(Record):
-    """The changes of one object that are assumed to work. It does not affect the verdict."""
+    """An object that is assumed to work as changed, or to exist. It does not affect the verdict."""
 
     object: ObjectName
     fields: tuple[str, ...] = ()
