@@ -20,7 +20,8 @@ class Shop:
         """`saved`: as `kschedx snapshot` saves it."""
         Path("cluster").write_text(node("a", labels={"pool": "old"}) + "".join(parts))
         if saved:
-            assert run(["snapshot", "cluster", *_CLUSTER]) == 0
+            assert run(["snapshot", "saved", *_CLUSTER]) == 0
+            Path("saved").replace("cluster")
 
     def ask(self, *arguments: str, new: str, base: str = "") -> tuple[int, str]:
         Path("new.yaml").write_text(new)

@@ -34,7 +34,7 @@ def test_a_saved_snapshot_is_read_back_unchanged(tmp_path: Path) -> None:
     path = tmp_path / "s.json"
     write_snapshot_file(encode_snapshot(taken()), path)
 
-    from_file = replace(taken(), may_lack_fields=True)
+    from_file = replace(taken(), may_lack_fields=True, saved_on="2026-03-01 at 00:00 UTC")
     assert replace(read_files([str(path)]), sources={}) == from_file
 
 
