@@ -111,7 +111,7 @@ REFUSED: dict[str, tuple[str, str]] = {
     "null as a key": ("~: 1\n", "line 1: not YAML: a key cannot be null"),
     "not a number": ("a: .nan\n", "line 1: not YAML: .nan is not a valid number in JSON"),
     "a merged text": ("<<: x\n", "line 1: not YAML: << needs a mapping or a list of mappings"),
-    "a false tag": ("a: !!int x\n", "line 1: not YAML: 'x' is not a valid !!int"),
+    "a false tag": ("a: !!int x\n", "line 1: not YAML: the value is not a valid !!int"),
     "binary that is none": (
         "a: !!binary '*'\n",
         "line 1: not YAML: a !!binary value must be text in base64",
