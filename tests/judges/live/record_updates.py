@@ -165,7 +165,9 @@ def verdicts(recorded, view, folder):
     source = ["-f", str(cluster), "--complete", "--k8s-version=1.34.3", "-q"]
     with contextlib.redirect_stdout(io.StringIO()):
         if "snapshot" in view:
-            assert run(["snapshot", str(cluster), *source]) == 0
+            saved = cluster.with_name("saved.json")
+            assert run(["snapshot", str(saved), *source]) == 0
+            saved.replace(cluster)
     if view == "older snapshot":
         saved = json.loads(cluster.read_text())
         for saved_item in saved["items"]:
