@@ -8,7 +8,7 @@ already, and this module turns them into risks.
 from collections.abc import Iterator
 
 from kschedx.base.record import replace
-from kschedx.changes.deploy.accounting import without_api_group
+from kschedx.changes.detection.detectors.policies import risk_of_refused_pods
 from kschedx.changes.detection.failed_starts import describe_start_obstacle, start_topic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
@@ -63,10 +63,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     for write in change.writes:
         # The simulation creates a Workload's pods itself, but not those of a kind such as CronJob.
         if write.dry_run.pod_refusal and not isinstance(write.after.typed_object, Workload):
-            name = without_api_group(write.name)
-            headline = f"the API server would refuse the pods of {name}"
-            origin = RiskOrigin(name, headline, write.dry_run.pod_refusal, about="invalid")
-            yield Risk.of(RiskCode.STUCK, RiskTopic.POD_REFUSED, origin)
+            yield risk_of_refused_pods(write)
 
 
 def stuck_workload_risk(owner: Owner) -> Risk:
