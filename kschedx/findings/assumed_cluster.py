@@ -36,7 +36,6 @@ from kschedx.model.api.selectors import (
     parse_label_selector,
 )
 from kschedx.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec, StorageClass
-from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.scheduling.kubelet_features import features_needed_by_any
 from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE, RequiredNodeAffinity
@@ -199,10 +198,11 @@ def with_base_installed(
 
     # A Job with a short ttlSecondsAfterFinished is gone before the next change is applied. So is
     # the run of a CronJob, which would otherwise pass for the next run, with a pod that has room.
+    cron_jobs = set(map(ObjectName.of, base.cron_jobs))
     finished_jobs = [
         target.item
         for target in plan.targets
-        if target.shown_name.kind == CronJob.kind_name or is_soon_deleted(target.shown_name, base)
+        if target.shown_name in cron_jobs or is_soon_deleted(target.shown_name, base)
     ]
     after = without_pods_of(finished_jobs, after)
     for job in finished_jobs:

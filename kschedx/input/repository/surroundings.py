@@ -43,9 +43,11 @@ _POLICY_WORDS: Final = {
     "Namespace": "pod-security.kubernetes.io/enforce",
 }
 """The kinds that restrict all pods of a namespace, each with a word that such a manifest has."""
-_USERS_OF_QUOTA: Final = frozenset(
-    kind.kind_name
-    for kind in (*ROLLED_OUT, ReplicaSet, ReplicationController, PersistentVolumeClaim)
+_USERS_OF_QUOTA: Final = (
+    *(kind.kind_name for kind in ROLLED_OUT),
+    ReplicaSet.kind_name,
+    ReplicationController.kind_name,
+    PersistentVolumeClaim.kind_name,
 )
 """The kinds that use up a part of a quota for as long as they exist."""
 _LIMITING_KINDS: Final = ("LimitRange", "ResourceQuota")
@@ -139,7 +141,7 @@ class UnchangedBuilds(Record, dict=True):
         touched = (
             part.rendered_root.new.builds.get(part.build_name) for part in self.cluster.parts
         )
-        for build in (*builds, *touched):
+        for build in (*builds, *filter(None, touched)):
             # Such a build leaves out the files that it cannot read.
             if not (isinstance(build, PlainFiles) and build.is_as_written):
                 continue
