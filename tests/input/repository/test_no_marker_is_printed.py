@@ -3,16 +3,20 @@
 Each case also has a mistake beside the marker, so that the answer has a reason to quote that place.
 """
 
+import asyncio
 import json
 import textwrap
 from base64 import b64encode
 from pathlib import Path
 
 import pytest
+from mcp import Client
 
+from kschedx.cli.agents.mcp_tools import create_server
+from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
+from kschedx.cli.sources.rereading import Rereader
 from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.yaml_values import documents
-from tests.cli.test_mcp import answers
 from tests.input.repository.trees import (
     CLUSTER,
     TEMPLATE,
@@ -68,6 +72,9 @@ MISTAKES = {
         [{**VARIABLE, "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}],
     ),
     "variables as a mapping": ((*CONTAINER, "env"), {"SIGNING": MARKER}),
+    "a variable as a text": ((*CONTAINER, "env"), f"SIGNING={MARKER}"),
+    "a value in the name": ((*CONTAINER, "env"), [{"name": f"SIGNING={MARKER}"}]),
+    "a value as its source": ((*CONTAINER, "env"), [{"name": "A", "valueFrom": MARKER}]),
     "a misspelt env": ((*CONTAINER, "envs"), [VARIABLE]),
     "a misplaced env": ((*POD, "env"), [VARIABLE]),
     "a container without an image": ((*POD, "initContainers"), [{"name": "a", "env": [VARIABLE]}]),
@@ -84,6 +91,17 @@ def leaks(*arguments):
     assert "internal error" not in answer.err, answer.err
     lines = (answer.out + answer.err).splitlines()
     return [(arguments, line) for line in lines if MARKER in line.lower() or ENCODED in line]
+
+
+def leaks_to_agent(file, calls):
+    """The answers of the agents' tools that have the marker."""
+    server = create_server(Rereader(Sources([file]), Display(quiet=True), AutoscalerOptions()))
+
+    async def call_all():
+        async with Client(server) as client:
+            return [str((await client.call_tool(*call)).content) for call in calls]
+
+    return [text for text in asyncio.run(call_all()) if MARKER in text]
 
 
 def with_mistake(name):
@@ -108,7 +126,7 @@ def test_no_answer_about_a_manifest_has_the_marker(name):
         for options in SHOWN_AS:
             found += leaks("try", "-f", cluster, *options, "kubectl", "apply", "-f", "web.yaml")
     calls = [("check", {"manifests": manifest, "proof": proof}) for proof in ("", "/findings")]
-    found += (text for _, text in answers("../dump.yaml", calls) if MARKER in text)
+    found += leaks_to_agent("../dump.yaml", calls)
 
     assert found == []
 
@@ -141,7 +159,7 @@ def test_no_answer_about_a_cluster_or_a_command_has_the_marker(image):
     found += leaks("why", "-f", image)
     found += leaks("try", "-f", "good.yaml", "kubectl", "apply", "-f", image.replace("://", ":/"))
     calls = [("pending", {}), ("try", {"commands": set_image})]
-    found += (text for _, text in answers("bad.yaml", calls) if MARKER in text)
+    found += leaks_to_agent("bad.yaml", calls)
 
     assert found == []
 
