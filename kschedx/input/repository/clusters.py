@@ -42,6 +42,23 @@ class Part(Record):
     rendered_root: RenderedRoot
     build_name: Name
 
+    def objects_lost_in_new_gaps(self) -> set[Name]:
+        """Return the objects that the build no longer renders, if the change gives it a new gap.
+
+        A gap is a piece that cannot be read, such as a remote resource. The objects may have moved
+        there, so they must not count as deleted.
+        """
+        new = self.rendered_root.new
+        old = self.rendered_root.old
+        name = self.build_name
+        if old is None or name not in new.outputs or name not in old.outputs:
+            return set()
+        if set(new.builds[name].omitted_parts) <= set(old.builds[name].omitted_parts):
+            return set()
+        before = {item.name for item in old.outputs[name].items}
+        after = {item.name for item in new.outputs[name].items}
+        return before - after
+
 
 class ClusterBuilds(Record):
     """The builds that go to one cluster. With a base, only those that the change touches."""

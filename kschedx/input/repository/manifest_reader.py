@@ -39,7 +39,7 @@ from kschedx.input.files.manifests import (
 from kschedx.input.files.sources import ENCRYPTED, Document, to_utf_8
 from kschedx.input.files.unrendered import HELMFILE, VARIABLE, Unrendered
 from kschedx.input.repository.builds import Build, Item, Name, PlainFiles, as_json, mapping_or_empty
-from kschedx.input.repository.clusters import ClusterBuilds, Part, shown_name
+from kschedx.input.repository.clusters import ClusterBuilds, shown_name
 from kschedx.input.repository.gitops_objects import gitops_objects_of
 from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.problems import (
@@ -170,7 +170,7 @@ class ManifestReader:
                 is_invalid = item.source and self.with_shown_path(item.source) in invalid_places
                 if is_invalid or not item.is_checkable:
                     left_out.add(item.name)
-            left_out.update(_objects_lost_in_new_gaps(part))
+            left_out.update(part.objects_lost_in_new_gaps())
         manifests = self._read_builds(builds, (), around, without=left_out)
         written = replace(manifests.all_objects, warnings=self._warnings_on_base(manifests, builds))
         failures = (*manifests.unrendered, *self._failures_of_base(cluster))
@@ -572,24 +572,6 @@ def _unread_for_old_failure(failure: Unrendered) -> SkippedInput:
     why = f"as in the base, {failure.failure_reason or 'it must be rendered first'}"
     remedy = failure.hint or (_CORRECT_ERROR if failure.failure_reason else RENDER_IT_YOURSELF)
     return SkippedInput(failure.tool, "", failure.folder, failure.source, why, remedy)
-
-
-def _objects_lost_in_new_gaps(part: Part) -> set[Name]:
-    """Return the objects that a build no longer renders, if the change also gives it a new gap.
-
-    A gap is a piece that cannot be read, such as a remote resource. The objects may have moved
-    there, so they must not count as deleted.
-    """
-    new = part.rendered_root.new
-    old = part.rendered_root.old
-    name = part.build_name
-    if old is None or name not in new.outputs or name not in old.outputs:
-        return set()
-    if set(new.builds[name].omitted_parts) <= set(old.builds[name].omitted_parts):
-        return set()
-    before = {item.name for item in old.outputs[name].items}
-    after = {item.name for item in new.outputs[name].items}
-    return before - after
 
 
 def _identity_of(item: Item, number: int) -> Name:
