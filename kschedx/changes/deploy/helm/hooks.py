@@ -122,6 +122,8 @@ class HookRunner(Record):
             yield self._report(doubts=[Doubt(message, unknown, code=DoubtCode.MAY_BE_REFUSED)])
         mode = ApplyMode.of(server_side=bool(server_side))
         method = WriteMethod(tool=HELM, mode=mode, is_strict=bool(server_side))
+        if self.last_revision is not None:
+            named = replace(named, earlier_run=self.last_revision.succeeded_hook(name))
         write = WriteManifests(**self.part_fields(named), method=method)
         if hook.is_awaited and not is_left:  # only a creation can use `generateName`
             write = replace(write, kubectl_verb=Verb.CREATE)

@@ -7,7 +7,7 @@ plain `ReleaseRevision` stands for a release of which a snapshot shows only that
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.base.record import Record, cached_property
@@ -130,6 +130,10 @@ class ReleaseRevision(Record, dict=True):
         """
         return {}
 
+    def succeeded_hook(self, name: ObjectName) -> Mapping[str, Any] | None:
+        """Return the manifest of a hook that is known to have succeeded in this revision."""
+        return None
+
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
         """Return the values that the user has given, optionally on top of the chart's defaults.
 
@@ -169,6 +173,13 @@ class InstalledRevision(ReleaseRevision, dict=True):
             if not kind.endswith("(related)"):
                 documents.extend(mappings_in_list(items))
         return RevisionContent(self.release, documents).objects
+
+    def succeeded_hook(self, name: ObjectName) -> Mapping[str, Any] | None:
+        for hook in mappings_in_list(self._status.get("hooks")):
+            has_name = (hook.get("kind"), hook.get("name")) == (name.kind, name.name)
+            if has_name and value_at(hook, "last_run.phase") == "Succeeded":
+                return self.content.all_manifests.get(name)
+        return None
 
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
         if with_defaults:

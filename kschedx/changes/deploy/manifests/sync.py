@@ -258,6 +258,8 @@ class Sync(Record, dict=True):
             method = replace(method, dry_run_method=self._senders.method_for(manifest, old, method))
         # Try an update, unless the object is a hook that the tool deletes before each run.
         hook = self.manifests.first_run_of(manifest.key)
+        if hook and last:
+            named = replace(named, earlier_run=last.value)
         if not (hook and (hook.is_deleted_first or self._loses_claim(hook, old))):
             write = server.send(named, method, last.value if last else None)
             # An immutable field, for example, cannot be updated.

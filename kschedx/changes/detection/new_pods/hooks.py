@@ -11,7 +11,9 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.phases import hook_groups, phase_of_hooks
+from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.detection.detectors.no_restart import risk_of_refused_next_hook
+from kschedx.changes.detection.detectors.policies import risk_of_refused_pods
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
 from kschedx.changes.detection.new_pods.waves import wave_obstacles
@@ -44,7 +46,7 @@ def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
         for hook in group:
             if ObjectName.of(hook.item) in stopped_by_waves:
                 continue
-            if issue := hook_order.issue_of_hook(hook, plan):
+            if issue := _refusal_in_dry_run(hook, plan) or hook_order.issue_of_hook(hook, plan):
                 yield issue
             if not isinstance(issue, Risk):
                 hooks.append(hook)
@@ -58,6 +60,12 @@ def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
         failing = {origin_of(issue).object for issue in issues if isinstance(issue, Risk)}
         running = [hook for hook in hooks if ObjectName.of(hook.item) not in failing]
         yield from _refusals_in_next_deploy(analysis, running)
+
+
+def _refusal_in_dry_run(hook: Hook, plan: ApplyPlan) -> Risk | None:
+    """Return a risk if the real API server refuses a hook's pod. Its group gets no dry run."""
+    write = plan.sync.writes.get(ObjectName.of(hook.item))
+    return risk_of_refused_pods(write) if write and write.dry_run.pod_refusal else None
 
 
 def _refusals_in_next_deploy(analysis: NewPodAnalysis, hooks: Sequence[Hook]) -> Iterator[Risk]:
