@@ -235,6 +235,12 @@ def test_lower_quota_that_has_room_for_a_cron_job_is_ok(folder):
     assert change_quota(cron_job(), folder, "1Gi")["assessment"]["verdict"] == "ok"
 
 
+def test_lower_quota_needs_room_for_only_one_cron_job_at_a_time():
+    both = cron_job() + cron_job("weekly")
+
+    assert change_quota(both, "tenant", "1Gi")["assessment"]["verdict"] == "ok"
+
+
 def test_cron_job_that_outgrows_its_quota_is_an_error():
     commit({"tenant/a.yaml": quota("1Gi"), "tenant/b.yaml": cron_job()})
     write({"tenant/b.yaml": cron_job().replace("1Gi", "2Gi")})

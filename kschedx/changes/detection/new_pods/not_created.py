@@ -14,11 +14,13 @@ from kschedx.changes.detection import grounds, suspects
 from kschedx.changes.detection.facts import PodsNotCreated
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import count_wanted_pods, pod_total_and_noun
+from kschedx.changes.detection.next_runs import next_run_in
 from kschedx.changes.detection.pod_counts import format_part_of_total, format_pods_would_not
 from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.rows.refusals import class_rows, refusal_reason, refusal_rows
 
 
@@ -30,6 +32,7 @@ def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
         origin
         for origin in _pods_over_quota(analysis.new_pods.applied)
         if origin.object not in analysis.without_room_anyway
+        and not _runs_after_other_jobs(origin.object, analysis.new_pods.applied)
     )
     refused = (*_invalid_pods(applied), *newly_over_quota)
     unreported = {target.shown_name: target for target in applied.targets if target.workload}
@@ -38,6 +41,19 @@ def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
         target = unreported.pop(origin.object, None)
         facts = PodsNotCreated(applied, target) if target else None
         yield RiskTopic.POD_REFUSED, replace(origin, facts=facts)
+
+
+def _runs_after_other_jobs(name: ObjectName, applied: SimulatedApply) -> bool:
+    """Return whether `name` is a CronJob whose only pod fits its quota once other new Jobs end.
+
+    The simulation starts the next runs of all CronJobs at once, whatever their schedules. If runs
+    do meet, the Job controller tries again until the quota has room.
+    """
+    cron_jobs = applied.plan.manifests.cron_jobs
+    cron_job = next((item for item in cron_jobs if ObjectName.of(item) == name), None)
+    if cron_job is None or count_wanted_pods(applied, applied.targets_by_name[name]) != 1:
+        return False
+    return not next_run_in(applied.world, applied.control_plane, cron_job).fails
 
 
 def _invalid_pods(applied: SimulatedApply) -> Iterator[RiskOrigin]:
