@@ -304,7 +304,7 @@ class _Action(Record, dict=True):
             require_creatable(new, base, server, renderer.workstation)
         doubts = [_snapshot_doubt(clause, subject) for clause, subject in new.doubts]
         if clause := new.unchecked_schema:
-            subject = Uncertainty.FAILED_RENDERING.of(clause)
+            subject = Uncertainty.FAILED_RENDERING.of(self.release)
             doubts.append(Doubt(clause, subject, is_about_outcome=False, code=DoubtCode.NOT_READ))
         if not self._history.is_complete:
             doubts.append(

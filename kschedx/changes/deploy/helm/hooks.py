@@ -147,7 +147,8 @@ class HookRunner(Record):
         if earlier is None:
             return None if hook.is_never_deleted else False
         manifest = earlier.all_manifests.get(name)
-        return hook.is_left_by(HELM_HOOKS, metadata_of(manifest) if manifest else None)
+        is_left = hook.is_left_by(HELM_HOOKS, metadata_of(manifest) if manifest else None)
+        return True if is_left is None and self.last_revision.succeeded_hook(name) else is_left
 
     def _await(self, hook: Hook, named: RequestedObject) -> Parts:
         """Wait until the pods of a Job or a Pod have started, and let them succeed."""
