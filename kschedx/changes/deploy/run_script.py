@@ -37,7 +37,6 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.clock import Seconds
@@ -364,12 +363,12 @@ def _let_succeed(item: Object, simulation: Simulation) -> None:
     """End a Job or a pod with success. Its object stays, and the room of its pods is free."""
     world = simulation.world
     owner = Owner.of(item)
-    if isinstance(job := world.store.workloads.get(owner), Job):
+    if (workload := world.store.workloads.get(owner)) is not None:
         for live in world.store.pods_of_workload(owner):
             world.delete(live.key, grace_seconds=0)
         # A new controller does not count these pods as lost.
         world.controllers.pop(owner, None)
-        world.set_workload(job.as_succeeded())
+        world.set_workload(workload.as_succeeded())
     elif isinstance(item, Pod):
         world.set_terminal_phase(world.store.pods[item.key], "Succeeded")
     _let_controllers_react(simulation)

@@ -3,6 +3,7 @@
 import json
 
 from tests.input.repository.trees import CLUSTER, as_yaml, write
+from tests.judges.live.machines import FINISH
 
 KINDS = ("ServiceAccount", "ConfigMap", "Secret", "PersistentVolumeClaim")
 RBAC = "rbac.authorization.k8s.io"
@@ -32,6 +33,7 @@ _SURROUNDINGS = (
         "provisioner": "disk.example",
     },
 )
+_FINISHES = {FINISH: "true"}
 ON_CLUSTER = ("-f", "../cluster.yaml", "-n", "prod")
 
 
@@ -64,13 +66,15 @@ def web(needs=""):
 
 
 def job(needs="", name="x"):
-    spec = {"template": {"spec": {**_pod_spec(needs), "restartPolicy": "Never"}}}
+    pod_spec = {**_pod_spec(needs), "restartPolicy": "Never"}
+    spec = {"template": {"metadata": {"annotations": _FINISHES}, "spec": pod_spec}}
     return {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name}, "spec": spec}
 
 
 def pod(needs="", name="x"):
+    metadata = {"name": name, "annotations": _FINISHES}
     spec = {**_pod_spec(needs), "restartPolicy": "Never"}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
 
 def hook(item, events, policy="", weight=0):
@@ -80,7 +84,7 @@ def hook(item, events, policy="", weight=0):
     key, order = "helm.sh/hook", "helm.sh/hook-weight"
     if events[0].isupper():
         key, order = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"
-    annotations = {key: events, order: str(weight)}
+    annotations = item["metadata"].get("annotations", {}) | {key: events, order: str(weight)}
     if policy:
         annotations[f"{key}-delete-policy"] = policy
     return item | {"metadata": item["metadata"] | {"annotations": annotations}}

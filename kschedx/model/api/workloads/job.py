@@ -133,7 +133,6 @@ class Job(Workload, frozen=True, kw_only=True):
         return self.spec.completions - self.status.succeeded
 
     def as_succeeded(self) -> Self:
-        """Return the Job with the status that it has once all its pods have succeeded."""
         complete = WorkloadCondition(type="Complete", status="True")
         status = JobStatus(succeeded=self.spec.completions or 1, conditions=(complete,))
         return replace(self, status=status)

@@ -298,6 +298,10 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         """Whether a workload that runs to completion has completed or failed."""
         return False
 
+    def as_succeeded(self) -> Self:
+        """Return a workload that runs to completion as it is once its pods have succeeded."""
+        return self
+
     @property
     def is_out_of_retries(self) -> bool:
         """Whether the whole workload fails if one more of its pods fails."""
