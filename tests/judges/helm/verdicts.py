@@ -66,6 +66,10 @@ def commands(record: Raw, folder: Path) -> dict[str, tuple[str, ...]]:
     }
 
 
+OTHER_RULES = {"risk", "preempts", "no-endpoints", "claim-deleted", "rollout-at-risk"}
+"""Their errors do not say that the upgrade fails: they are about harm, or the outcome at-risk."""
+
+
 def verdicts(record: Raw, folder: Path) -> dict[str, str]:
     said = {
         how: verdict(record, *kschedx(*arguments, "-o", "json"))
@@ -79,7 +83,7 @@ def verdicts(record: Raw, folder: Path) -> dict[str, str]:
 def verdict(record: Raw, code: int, output: str) -> str:
     """right, false pass, false error, or the report's own outcome if that is undecided.
 
-    A failure is caught only with exit code 1. An undecided outcome exits with 0, so it is never
+    A failure is caught only with exit code 1. An undecided outcome is never
     right, and it is a false pass unless it names a workload that got stuck. An error about the next
     rollout is right only if that one really got stuck, and it excuses nothing else.
     """
@@ -87,8 +91,8 @@ def verdict(record: Raw, code: int, output: str) -> str:
     outcome, findings = report["outcome"], report["findings"]
     if outcome == "fails":
         return "false error" if completes else "right" if code else "false pass"
-    if completes and code:
-        errors = {each["rule"] for each in findings if each["severity"] == "error"}
+    errors = {each["rule"] for each in findings if each["severity"] == "error"} - OTHER_RULES
+    if completes and errors:
         is_right = errors == {NEXT_ROLLOUT} and record["restart"] == "stuck"
         return "right" if is_right else "false error"
     named = {
