@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 import typer
 
 from kschedx.base.errors import EXIT_FINDING, KschedxError, UsageError
-from kschedx.base.record import replace
 from kschedx.cli.arguments.options import Display, PageFormat, Sources
 from kschedx.cli.printing.answer_writer import AnswerWriter
 from kschedx.cli.printing.writing import write_fix
@@ -68,6 +67,7 @@ def parse_strictness(
     `is_failure` is for a loss of nodes. That is no change that anybody could stop, and workloads
     that recover from it often have an outage first, so the verdict Unsafe passes by default.
     """
+    from kschedx.base.record import replace
     from kschedx.findings.accept import Acceptance
     from kschedx.findings.fail_on import Strictness
 
