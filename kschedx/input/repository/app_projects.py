@@ -318,4 +318,5 @@ def _forbids_kind(spec: Mapping[str, Any], item: Item) -> bool:
     allowed = f"{scope}ResourceWhitelist"
     allows_all = scope == "namespace" and not spec.get(allowed)
     may_be_allowed = allows_all or any(True in results for results in results_in(allowed))
-    return not may_be_allowed or {True} in results_in(f"{scope}ResourceBlacklist")
+    is_denied = any(False not in results for results in results_in(f"{scope}ResourceBlacklist"))
+    return is_denied or not may_be_allowed

@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import chain, islice
 from typing import Any, Final
 
-from kschedx.base.path_patterns import matches
+from kschedx.base.path_patterns import MAX_WILDCARDS, matches
 from kschedx.base.words import printable
 from kschedx.input.repository.argo_cd import repository_at
 from kschedx.input.repository.builds import (
@@ -338,7 +338,11 @@ def _select_paths(entries: Sequence[Parameters], search: Callable[[str], list[st
     included = set[str]()
     excluded = set[str]()
     for entry in entries:
-        paths = search(text_at(entry, "path"))
+        pattern = text_at(entry, "path")
+        if pattern.replace("**", "*").count("*") > MAX_WILDCARDS:  # it would match nothing
+            why = f"a path of its git generator has more than {MAX_WILDCARDS} wildcards"
+            raise OutOfReachError(why, EXPAND_IT_YOURSELF)
+        paths = search(pattern)
         if entry.get("exclude"):
             excluded.update(paths)
         else:

@@ -162,8 +162,8 @@ def _has_known_refs(spec: Value) -> Iterator[RuleViolation]:
 
 
 def _has_valid_variable_names(variables: Value) -> Iterator[RuleViolation]:
-    for name in variables:
-        if isinstance(name, str) and not is_variable_name(name):
+    for name in map(str, variables):
+        if not is_variable_name(name):
             yield RuleViolation((name,), f"is no valid variable: {VARIABLE_NAME_RULE}", name)
 
 
