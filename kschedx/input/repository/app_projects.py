@@ -36,7 +36,14 @@ _EITHER: Final = frozenset({True, False})
 _PLACEHOLDER_SIGNS: Final = ("$", "{{", "<", "ENC[", UNKNOWN_VALUE)
 _HOOK_ANNOTATIONS: Final = frozenset({"argocd.argoproj.io/hook", "helm.sh/hook"})
 _SSH_URL: Final = lazy_compile(r"[^/:]*@[^@]+")
-_RULE_FIELD: Final = rb"(?:destinations|sourceRepos|\w+Resource(?:White|Black)list)"
+_RULES_FOR_OBJECTS: Final = (
+    "destinations",
+    "clusterResourceBlacklist",
+    "clusterResourceWhitelist",
+    "namespaceResourceBlacklist",
+    "namespaceResourceWhitelist",
+)
+_RULE_FIELD: Final = f"(?:sourceRepos|{'|'.join(_RULES_FOR_OBJECTS)})".encode()
 _RULE: Final = lazy_compile(_RULE_FIELD)
 _PATH_OF_RULE: Final = lazy_compile(rb"spec[/.]" + _RULE_FIELD)
 _KEYWORD: Final = lazy_compile(
@@ -67,6 +74,42 @@ class _ProjectFiles(Record):
 def is_project(item: Item) -> bool:
     """Return whether an object is an AppProject of Argo CD."""
     return item.name.kind == "AppProject" and item.group == "argoproj.io"
+
+
+def narrowed_projects(before: Sequence[Rendering], now: Sequence[Rendering]) -> set[str]:
+    """Return the names of the rendered projects that may now forbid an object which they did not."""
+    old_projects = list(_projects_in(before))
+    narrowed = set[str]()
+    for new in _projects_in(now):
+        old_specs = [old.spec for old in old_projects if old.name == new.name]
+        if (
+            old_specs
+            and new.spec not in old_specs
+            and any(_is_narrower(new.spec, old) for old in old_specs)
+        ):
+            narrowed.add(new.name.name)
+    return narrowed
+
+
+def _projects_in(renderings: Sequence[Rendering]) -> Iterator[Item]:
+    for rendering in renderings:
+        for output in rendering.outputs.values():
+            yield from filter(is_project, output.items)
+
+
+def _is_narrower(new: Mapping[str, Any], old: Mapping[str, Any]) -> bool:
+    for field in _RULES_FOR_OBJECTS:
+        old_entries = mappings_in_list(old.get(field))
+        new_entries = mappings_in_list(new.get(field))
+        added = [entry for entry in new_entries if entry not in old_entries]
+        # Without this list, all namespaced kinds are allowed.
+        begins_whitelist = field == "namespaceResourceWhitelist" and not old_entries
+        if added and (field.endswith("Blacklist") or begins_whitelist):
+            return True
+        adds_negation = any(str(value).startswith("!") for each in added for value in each.values())
+        if adds_negation or any(entry not in new_entries for entry in old_entries):
+            return True
+    return False
 
 
 class Projects:

@@ -8,14 +8,11 @@ fluxcd/pkg kustomize/kustomize_varsub.go.
 """
 
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from typing import Final
 
 from kschedx.input.files.gitops_objects import VARIABLE_NAME_RULE, Conflict, is_variable_name
 from kschedx.input.repository.builds import Item, Name, is_namespaced, mapping_or_empty
-from kschedx.input.repository.downloads import Downloads
 from kschedx.input.repository.kustomize import KustomizeBuild
-from kschedx.input.repository.problems import NotRenderedError
 from kschedx.input.repository.rendering import Rendering
 from kschedx.model.snapshot.custom_resources import value_at
 
@@ -44,12 +41,9 @@ def conflicts_of_kustomization(item: Item, name: Name, rendering: Rendering) -> 
 
 def _objects_of(build: KustomizeBuild, rendering: Rendering) -> Sequence[Item]:
     """Return the objects of a build; none if it fails, or has not run and has nothing encrypted."""
-    if build.name in rendering.outputs:
-        return rendering.outputs[build.name].items
     # A build does not run if the change has only removed `decryption`.
-    if build.has_word("ENC["):
-        with suppress(NotRenderedError):
-            return build.render_as_deployed(Downloads(allowed=False))
+    if build.name in rendering.outputs or build.has_word("ENC["):
+        return rendering.peek_at_output(build.name).items
     return ()
 
 

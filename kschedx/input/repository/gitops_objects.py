@@ -12,7 +12,7 @@ from typing import Any, Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.input.files.gitops_objects import Conflict, GitOpsObject
-from kschedx.input.repository.app_projects import Projects, is_project
+from kschedx.input.repository.app_projects import Projects, is_project, narrowed_projects
 from kschedx.input.repository.application_sets import ApplicationSet
 from kschedx.input.repository.builds import Item, Name
 from kschedx.input.repository.flux_conflicts import conflicts_of_kustomization
@@ -106,6 +106,7 @@ def _objects_with_conflicts(
         for item in rendering.outputs.get(name, BuildOutput()).items
         if is_project(item)
     }
+    narrowed = _narrowed_projects(repository) if checked_projects else set()
     all_projects = cache(lambda: Projects(renderings, repository.is_excluded))
     for rendering in dict.fromkeys((*given, *renderings)) if checked_projects else given:
         if not rendering.declarations:
@@ -128,12 +129,22 @@ def _objects_with_conflicts(
             elif item.name.kind == "Application":
                 # Another outermost folder may be for another cluster, so the nearer projects count.
                 projects = own_projects if has_project else all_projects()
+                if project in narrowed:  # an unchanged Application has not been rendered yet
+                    output = rendering.peek_at_output(name)
                 # The namespace of CreateNamespace needs no permission if it exists.
                 added = {each.name for each in rendering.builds[name].added_objects}
                 objects = [each for each in output.items if each.name not in added]
                 conflicts += projects.conflicts(item, objects)
             if conflicts:
                 yield _with_conflicts(declaration, conflicts, rendering, repository, namespace)
+
+
+def _narrowed_projects(repository: Repository) -> set[str]:
+    """Return the names of the AppProjects that the change makes stricter; none without a base."""
+    if repository.base is None:
+        return set()
+    before = repository.renderings_by_tree.get(repository.base, [])
+    return narrowed_projects(before, repository.renderings_by_tree.get(repository.tree, []))
 
 
 def _as_deployed(rendering: Rendering) -> Iterator[tuple[Name, Declaration]]:

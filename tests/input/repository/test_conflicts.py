@@ -264,9 +264,37 @@ def test_narrowing_a_project_is_an_error_for_an_unchanged_application(listed):
     assert check(".", "--base-ref=HEAD").code == 1
 
 
+@pytest.mark.parametrize(
+    "narrowed",
+    [
+        project(to("prod")),
+        project(to("prod"), to("other"), to("!other")),
+        project(
+            to("prod"), to("other"), namespaceResourceWhitelist=[{"group": "apps", "kind": "*"}]
+        ),
+    ],
+    ids=["removed namespace", "negation", "first whitelist"],
+)
+def test_narrowing_a_project_is_an_error_for_the_objects_of_an_unchanged_application(narrowed):
+    settings = {"app/settings.yaml": resource("v1", "ConfigMap", "a", "other")}
+    commit(argo() | settings | {"projects/team.yaml": project(to("prod"), to("other"))})
+    write({"projects/team.yaml": narrowed})
+
+    assert "of ConfigMap other/a" in only_error(".", "--base-ref=HEAD")
+
+
 def test_project_of_a_generated_application_counts():
     text = application_set([{"list": {"elements": [{"name": "web"}]}}], {"path": "app"})
     set_file = {"argo/web.yaml": text.replace("project: default", "project: team")}
     write(argo() | NARROW | set_file)
 
     assert "Application web of ApplicationSet argocd/all" in only_error(".")
+
+
+def test_unknown_variable_that_stands_for_a_quote_is_no_error():
+    from_cluster = [{"kind": "Secret", "name": "outside-git"}]
+    files = flux(postBuild={"substitute": {"LIST": "[{a: b}]"}, "substituteFrom": from_cluster})
+    settings = resource("v1", "ConfigMap", "a", "prod", data={"list": "${q:='}${LIST}${q:='}"})
+    write(files | {"app/settings.yaml": settings})
+
+    assert problems(".", "--allow-empty") == []
