@@ -77,7 +77,7 @@ def is_project(item: Item) -> bool:
 
 
 def narrowed_projects(before: Sequence[Rendering], now: Sequence[Rendering]) -> set[str]:
-    """Return the names of the rendered projects that may now forbid an object which they did not."""
+    """Return the names of the rendered projects that may forbid more objects than before."""
     old_projects = list(_projects_in(before))
     narrowed = set[str]()
     for new in _projects_in(now):

@@ -32,8 +32,8 @@ from kschedx.input.repository.builds import (
 )
 from kschedx.input.repository.context import Context
 from kschedx.input.repository.downloads import Downloads
-from kschedx.input.repository.go_rewriting import MissingKey
-from kschedx.input.repository.go_syntax import Action, invalid_template_error, split_tags
+from kschedx.input.repository.go_rewriting import MissingKey, require_plain_use_of_values
+from kschedx.input.repository.go_syntax import Action, invalid_template_error, split_tags, tokenize
 from kschedx.input.repository.go_templates import (
     Parameters,
     evaluate,
@@ -129,6 +129,7 @@ class Expansion:
         for option in strings_in(spec.get("goTemplateOptions")):
             self._missing_key = _MISSING_KEY_BY_OPTION.get(option, self._missing_key)
         self._context = context
+        self._has_git_values = False
         self.files: dict[str, File] = {}
         """The files from which git generators have read parameters so far, by path."""
 
@@ -225,6 +226,7 @@ class Expansion:
                     mapping_or_empty(settings.get("values")), [parameters]
                 )
                 if values:
+                    self._has_git_values = True
                     parameters.update(self.as_parameters({"values": values}))
                 yield parameters
 
@@ -259,6 +261,9 @@ class Expansion:
         """Return a copy of a template for each set of parameters, with its strings evaluated."""
         texts = [text for text in dict.fromkeys(_texts_in(template)) if "{{" in text]
         if self._uses_go_template:
+            if self._has_git_values:
+                for text in texts:
+                    require_plain_use_of_values(tokenize(text))
             results = evaluate(texts, parameter_sets, self._missing_key)
         else:
             results = [{text: _fill_tags(text, each) for text in texts} for each in parameter_sets]

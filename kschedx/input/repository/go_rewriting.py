@@ -7,8 +7,7 @@ fails or prints "<no value>", and only if the evaluation really gets there.
 
 Upstream: argoproj/argo-cd applicationset/utils/utils.go; golang/go src/text/template/exec.go.
 Differences: `slugify`, and the functions whose result is random or depends on the time, are not
-evaluated. The `values` of a git generator count as an ordinary mapping, although Argo CD refuses
-them as the argument of a function such as `hasKey`.
+evaluated.
 """
 
 from __future__ import annotations
@@ -16,6 +15,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Sequence
 from enum import StrEnum, auto
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from kschedx.input.repository.go_syntax import (
@@ -137,6 +137,23 @@ def require_known_functions(template: Template) -> None:
     for word in _words_in(template):
         if word not in _EVALUATED and word not in _NOT_EVALUATED.split():
             raise invalid_template_error(f'function "{word}" not defined')
+
+
+def require_plain_use_of_values(template: Template) -> None:
+    """Raise OutOfReachError if an action may give a git generator's `values` to Sprig as a mapping.
+
+    Argo CD has them in a map[string]string, which those functions refuse. Helm cannot make one.
+    """
+    for action in (part for part in template if isinstance(part, Action)):
+        texts = [token.text for token in action.tokens]
+        function = next((text for text in texts if text in ("dig", *_TAKES_MAPPING.split())), "")
+        names_all_values = any(
+            text == ".values" and not following.startswith(".")
+            for text, following in pairwise((*texts, ""))
+        )
+        if function and (names_all_values or (function == "dig" and '"values"' in texts)):
+            why = f"Argo CD may refuse the function {function} for the values of a git generator"
+            raise OutOfReachError(why, 'use index .values "NAME" instead')
 
 
 def for_parsing(template: Template) -> str:

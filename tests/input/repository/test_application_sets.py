@@ -75,6 +75,11 @@ def test_the_applications_of_a_set(name):
         (LIST | {"selector": {"matchLabels": {"a": "b"}}}, {}, "generators.selector"),
         ({"matrix": {"generators": [LIST, {"clusters": {}}]}}, {}, "generators.clusters"),
         ({}, {}, "a generator is empty"),
+        (
+            git(directories=[{"path": "apps/a"}], values={"v": "a"}),
+            {"name": '{{ get .values "v" }}'},
+            "may refuse the function get for the values of a git generator",
+        ),
         (git(directories=[{"path": "*a*p*p*s*/*a*"}]), {}, "more than 6 wildcards"),
         (LIST, {"name": "{{ .name | slugify }}"}, "the function slugify in its template is not"),
         (LIST, {"name": "{{ randAlpha 5 | lower }}"}, "the function randAlpha in its template"),
