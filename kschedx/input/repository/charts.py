@@ -17,7 +17,6 @@ import re
 import tarfile
 import zlib
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
 from functools import cache, lru_cache
 from posixpath import relpath
 from typing import Any, Final
@@ -33,7 +32,7 @@ from kschedx.input.repository.builds import (
     strings_in,
 )
 from kschedx.input.repository.downloads import Downloads, RemoteChart
-from kschedx.input.repository.problems import NotRenderedError, RenderError
+from kschedx.input.repository.problems import RenderError
 from kschedx.input.repository.programs import MAX_INPUT_BYTES
 from kschedx.input.repository.tree import MAX_FILES, ROOT, File, Tree, join_in_tree, parent_folder
 from kschedx.model.ecosystem.custom_resources import text_at
@@ -165,11 +164,9 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
 
 @lru_cache(maxsize=2)
 def chart_folders(tree: Tree) -> list[str]:
-    """Return the folders of all charts in a repository; none if it has too many files."""
-    with suppress(NotRenderedError):
-        paths = tree.files_below(ROOT)
-        return [parent_folder(path) for path in paths if path.rpartition("/")[2] == CHART_FILE]
-    return []
+    """Return the folders of all charts in a repository."""
+    paths = tree.all_files()
+    return [parent_folder(path) for path in paths if path.rpartition("/")[2] == CHART_FILE]
 
 
 def _files_in_chart_folder(tree: Tree, folder: str) -> dict[str, File]:

@@ -320,12 +320,10 @@ def _mapping_in_file(tree: Tree, path: str) -> dict[str, Any]:
 
 
 def manifest_paths(tree: Tree) -> list[str]:
-    """Return all files of a repository that may be manifests; none if it has too many."""
-    with suppress(NotRenderedError):
-        # A kustomization's file may also be called "Kustomization", without a suffix.
-        endings = (*MANIFEST_SUFFIXES, f"/{KUSTOMIZATION_FILES[-1]}")
-        return [path for path in tree.files_below(ROOT) if f"/{path}".endswith(endings)]
-    return []
+    """Return all files of a repository that may be manifests."""
+    # A kustomization's file may also be called "Kustomization", without a suffix.
+    endings = (*MANIFEST_SUFFIXES, f"/{KUSTOMIZATION_FILES[-1]}")
+    return [path for path in tree.all_files() if f"/{path}".endswith(endings)]
 
 
 def flux_sources_by_name(tree: Tree) -> dict[Name, list[Item]]:

@@ -121,6 +121,28 @@ class Tree:
                     folders.append(path)
             waiting += reversed(folders)
 
+    def all_files(self) -> Iterator[str]:
+        """Yield the paths of all readable files outside hidden folders, however many there are.
+
+        No limit is needed, because a link to a folder is not followed. Its files are in the tree
+        under their real paths.
+        """
+        waiting = [ROOT]
+        while waiting:
+            folder = waiting.pop()
+            entries: Mapping[str, TreeEntry] = {}
+            with suppress(NotRenderedError):
+                entries = self.entries(folder)
+            folders = []
+            for name, entry in sorted(entries.items()):
+                with suppress(NotRenderedError):  # a path may lead out of the tree
+                    path = join_in_tree(folder, name)
+                    if entry is TreeEntry.FOLDER:
+                        folders += [] if name.startswith(".") else [path]
+                    elif entry is TreeEntry.FILE or self._entry_at(path) is TreeEntry.FILE:
+                        yield path
+            waiting += reversed(folders)
+
     def matching(self, pattern: str) -> list[str]:
         """Return the files and folders that match a pattern, whose wildcards stop at a slash."""
         paths = [ROOT]
