@@ -120,6 +120,13 @@ class Commit(ListedTree):
         sparse = dict(self._files_outside_checkout())
         return sorted(path for path in paths if is_wanted(path) and self._has_changed(path, sparse))
 
+    def deleted_files(self, is_wanted: Callable[[str], bool]) -> list[str]:
+        """Return the files that the work tree lacks, of those for which `is_wanted` is true."""
+        wanted = filter(is_wanted, self._hashes)
+        absent = [path for path in wanted if not os.path.lexists(self._folder / path)]
+        sparse = dict(self._files_outside_checkout()) if absent else {}
+        return [path for path in absent if path not in sparse]
+
     def _ls_files(self, *options: str) -> list[str]:
         # The repository's configuration could name any program as core.fsmonitor.
         output = git(self._folder, "-c", "core.fsmonitor=false", "ls-files", "-z", *options)

@@ -105,12 +105,21 @@ class RepositoryOptions(Record):
     """The names of Flux's sources and the URLs that stand for this checkout (--local-source)."""
 
 
+class Successor(Record):
+    """A build of the work tree to which the objects of a removed root have moved."""
+
+    root: Root
+    build_name: Name
+
+
 class RenderedRoot(Record):
     """One root, rendered as it is now (`new`) and as it was in the base (`old`), if any."""
 
     root: Root
     new: Rendering
     old: Rendering | None = None
+    successor: Successor | None = None
+    """Where the root is now, if the change moves or renames it."""
 
     def changed_build_names(self) -> list[Name]:
         """Return the names of the builds that differ from the base; all, if there is no base."""
