@@ -65,7 +65,7 @@ CHANGES = {
     "a new Deployment": ("ok", apply(deployment("new"))),
     "a server-side apply": ("ok", apply(deployment("new"), verb="apply --server-side")),
     "a valid custom resource": ("ok", apply(widget(weight=3))),
-    "its namespace first": ("ok", apply(NAMESPACE, deployment("new", "fresh"))),
+    "its namespace first": ("not-checked", apply(NAMESPACE, deployment("new", "fresh"))),
     "its account first": ("ok", apply(ACCOUNT, deployment("new", serviceAccountName="robot"))),
     "its definition first": (
         "ok",
@@ -103,7 +103,11 @@ CHANGES = {
     "intern: a new Deployment": ("refused", apply(deployment("new"))),
     "intern: a new image": ("not-checked", "kubectl set image deploy/web -n shop c=app:2"),
 }
-REALLY = {"a webhook that is down": "refused", "intern: a new image": "ok"}
+REALLY = {
+    "a webhook that is down": "refused",
+    "intern: a new image": "ok",
+    "its namespace first": "ok",
+}
 """What happens where the dry run gives no answer."""
 
 
