@@ -44,10 +44,13 @@ CHARTS = {
 def running(binaries, tmp_path_factory):
     folder = tmp_path_factory.mktemp("hooks")
     with (
-        ControlPlane(binaries, folder, controllers=True, server_options=SERVER_OPTIONS) as plane,
+        ControlPlane(
+            binaries, folder, controllers=True, service_accounts=True, server_options=SERVER_OPTIONS
+        ) as plane,
         Cluster(plane, shutil.which("helm"), folder) as cluster,
     ):
         yield cluster
+    cluster.kubelets.api.close()
 
 
 @pytest.fixture

@@ -92,8 +92,8 @@ class Hook(Record):
     @property
     def sort_key(self) -> tuple[int, int, str, bool]:
         """The sort key for the order of hooks. Hooks with equal keys run at the same time."""
-        name = self.item.name if self.is_run_by_helm else ""
-        return self.phase, self.order, name, self.is_awaited
+        _, _, name = self.key
+        return self.phase, self.order, name if self.is_run_by_helm else "", self.is_awaited
 
     def is_refused_if_left(self, *, server_side: bool | None) -> bool | None:
         """Return whether the hook fails if its object exists already; None if that is not known.

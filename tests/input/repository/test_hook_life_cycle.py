@@ -166,6 +166,14 @@ def test_check_names_the_hook_that_is_absent(name, options):
     assert reason in finding["message"]
 
 
+@pytest.mark.parametrize("name", FAILING)
+def test_try_gets_stuck_where_check_does(name):
+    objects, _ = FAILING[name]
+    write_chart(objects)
+
+    assert run(INSTALL)["assessment"]["verdict"] == "stuck"
+
+
 def test_a_later_hook_may_be_left_from_an_earlier_deploy():
     objects = [hook(needed(ACCOUNT), PRE, weight=5), hook(job(ACCOUNT), PRE)]
     stored = {"kind": ACCOUNT, "metadata": {"name": "x", "namespace": "prod", "uid": "2"}}
