@@ -68,7 +68,7 @@ def test_only_a_claim_of_the_old_pod_can_block_this_rollout(claim, start, outcom
 
     assert answer["findings"][0]["message"].startswith(f"{start} rollout of Deployment")
     assert answer["outcome"] == outcome
-    assert ("may not complete" in answer["message"]) == (outcome == "at-risk")
+    assert ("The change is at risk." in answer["message"]) == (outcome == "at-risk")
 
 
 def export(key):
