@@ -193,6 +193,10 @@ def _list_lines(before: list[Any], after: list[Any]) -> Iterator[tuple[str, str]
                 yield from _item_lines(old_item, new_item)
         else:
             yield from _removed_and_added_lines(old_items, new_items, before)
+            # Without the item that follows it, an inserted one would seem to belong at the end.
+            successor = before[end] if operation == "insert" and end < len(before) else {}
+            if not is_reordered and (identity := _identifying_line(successor, successor)):
+                yield " ", f"- {identity}"
 
 
 def _removed_and_added_lines(

@@ -145,6 +145,7 @@ class Patcher:
         manifest = self._origins.rendered_value(subject, whole_object, edits)
         if manifest is ABSENT:  # after the earlier edits, the object is no longer rendered
             return None
+        change = _with_earlier_insertions(change, subject, manifest)
         is_already_changed = _is_same(manifest, with_value_at(manifest, *change))
         if is_already_changed:
             return edits
@@ -338,6 +339,26 @@ class Patcher:
                 for build in root.builds(tree, tree, tools, ChartOptions()):
                     files_by_folder[root.folder] = set(build.input_paths)
         return files_by_folder
+
+
+def _with_earlier_insertions(change: NewValue, subject: RenderedObject, edited: Any) -> NewValue:
+    """Return a change of a list that keeps the items which other fixes have added in `edited`.
+
+    Each fix was made for the unedited list. Only the base tells the order of all their items.
+    """
+    address, wanted = change
+    original = value_in(subject.item.value, address)
+    current = value_in(edited, address)
+    if current == original or not all(isinstance(each, list) for each in (wanted, current)):
+        return change
+    added = [item for item in current if item not in (*list_or_empty(original), *wanted)]
+    in_base = list_or_empty(value_in(subject.in_base.value, address)) if subject.in_base else []
+    items = list(wanted)
+    for item in added:
+        successors = in_base[in_base.index(item) :] if item in in_base else ()
+        position = next((items.index(each) for each in successors if each in items), len(items))
+        items.insert(position, item)
+    return address, items
 
 
 def _is_scalar(value: Any) -> bool:

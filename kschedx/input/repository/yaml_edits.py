@@ -18,9 +18,11 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.input.repository.plain_values import ABSENT, NewValue, with_value_at
 from kschedx.input.repository.yaml_nodes import YamlNode, documents_of
 from kschedx.model.api.convert import BOOLEAN_WORDS
+from kschedx.model.api.json_patch import insertions
 from kschedx.model.snapshot.field_path import Address
 from kschedx.model.snapshot.yaml_values import resolve_scalar
 
@@ -36,6 +38,12 @@ class NotEditableError(Exception):
 
 class LiteralBlockList(list[Any]):
     """A list that is written as YAML within a literal block (`|-`), such as an inline patch."""
+
+
+class _Inserted(Record):
+    """A new list item that goes before the item at its address, instead of replacing that."""
+
+    item: Any
 
 
 def with_value(text: str, address: Address, value: Any) -> str:
@@ -76,6 +84,9 @@ def _changes(old: Any, new: Any, address: Address) -> Iterator[NewValue]:
         for index in reversed(removed):  # from the end, so that the other indexes stay valid
             yield (*address, index), ABSENT
         kept = [item for index, item in enumerate(old) if index not in removed]
+        for index in insertions(kept, new):
+            kept.insert(index, new[index])
+            yield (*address, index), _Inserted(new[index])
         for index, item in enumerate(new):
             old_item = kept[index] if index < len(kept) else ABSENT
             yield from _changes(old_item, item, (*address, index))
@@ -94,6 +105,8 @@ def _apply_change(text: str, address: Address, value: Any) -> str:
         raise NotEditableError
     if node is None:
         return _append_entry(text, parent, with_value_at(None, address[-1:], value))
+    if isinstance(value, _Inserted):
+        return _insert_item(text, parent, node, value.item)
     if _COMPUTED.search(text, node.start, node.end):
         raise NotEditableError
     if value is ABSENT:
@@ -147,6 +160,24 @@ def _append_entry(text: str, parent: YamlNode, entry: Any) -> str:
     separator = line_break[0] if line_break else " "
     without_brackets = format_with_same_quotes(old="", value=entry, text=text)[1:-1]
     return f"{text[: last.end]},{separator}{without_brackets}{text[last.end :]}"
+
+
+def _insert_item(text: str, parent: YamlNode, successor: YamlNode, item: Any) -> str:
+    """Return `text` with a new item in the list `parent`, just before `successor`."""
+    start = _entry_start(text, parent, successor)
+    if not parent.is_block:
+        line_break = re.search(r"\r?\n *\Z", text[parent.start : start])
+        separator = line_break[0] if line_break else " "
+        written = format_with_same_quotes(old="", value=item, text=text)
+        return f"{text[:start]}{written},{separator}{text[start:]}"
+    # The comment lines above an item are about that item, and stay with it.
+    end_above = text.rfind("\n", 0, start)
+    while end_above > 0:
+        line_above = text.rfind("\n", 0, end_above)
+        if not text[line_above + 1 : end_above].lstrip().startswith("#"):
+            break
+        end_above = line_above
+    return _insert_block(text, max(end_above, 0), [item], _column(text, start))
 
 
 def _remove_entry(text: str, parent: YamlNode, node: YamlNode) -> str:

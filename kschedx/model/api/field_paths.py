@@ -19,13 +19,21 @@ def is_list_segment(segment: str) -> bool:
     return segment.startswith("[")
 
 
-def _find_index(items: list[Any], segment: str) -> int | None:
-    """Return the index of the item that "[NAME]" or "[INDEX]" refers to; None if there is none."""
+def _find_named(items: list[Any], segment: str) -> int | None:
+    """Return the index of the item that "[NAME]" refers to; None if there is none."""
     name = segment[1:-1]
-    # Names come first, because a name can be a number, such as a port.
     for index, item in enumerate(items):
         if isinstance(item, dict) and any(str(item.get(key)) == name for key in _ITEM_KEYS):
             return index
+    return None
+
+
+def _find_index(items: list[Any], segment: str) -> int | None:
+    """Return the index of the item that "[NAME]" or "[INDEX]" refers to; None if there is none."""
+    # Names come first, because a name can be a number, such as a port.
+    if (index := _find_named(items, segment)) is not None:
+        return index
+    name = segment[1:-1]
     return int(name) if name.isdecimal() and int(name) < len(items) else None
 
 
@@ -87,6 +95,34 @@ def with_field(document: Any, path: Path, value: Any) -> Any:
     if removes_child:
         del fields[segment]
     return fields
+
+
+def items_before(document: Any, path: Path) -> Path | None:
+    """Return the segments of the list items that precede the one at `path`, the nearest first.
+
+    Return None unless the document has an item there that a merge key identifies.
+    """
+    items = field_at(document, path[:-1])
+    index = _find_key(items, path[-1]) if path and isinstance(items, list) else None
+    if index is None:
+        return None
+    keys = (key for key in _ITEM_KEYS if f"[{field_at(items[index], (key,))}]" == path[-1])
+    if (key := next(keys, None)) is None:
+        return None
+    return tuple(f"[{field_at(item, (key,))}]" for item in reversed(items[:index]))
+
+
+def with_item_after(document: Any, path: Path, item: Any, predecessors: Path) -> Any:
+    """Like `with_field`, but put a new list item after the first of `predecessors` that is there.
+
+    If the list has none of them, the item becomes its first.
+    """
+    items = field_at(document, path[:-1])
+    if not isinstance(items, list) or _find_named(items, path[-1]) is not None:
+        return with_field(document, path, item)
+    indexes = (_find_named(items, segment) for segment in predecessors)
+    position = next((index + 1 for index in indexes if index is not None), 0)
+    return with_field(document, path[:-1], [*items[:position], item, *items[position:]])
 
 
 def leaves_in(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:

@@ -58,11 +58,31 @@ def _list_operations(items: list[Any], after: list[Any], path: str) -> Iterator[
         yield from _remove_extra_items(items, after, path)
     elif sorted(items, key=repr) == sorted(after, key=repr):  # only the order differs
         yield from _reorder_items(items, after, path)
+    for index in insertions(items, after):
+        items.insert(index, after[index])
+        yield {"op": "add", "path": f"{path}/{index}", "value": after[index]}
     # Patch the remaining items in place, and append those that are still missing.
     for index, (old, new) in enumerate(zip(items, after, strict=False)):
         yield from diff_documents(old, new, f"{path}/{index}")
     for item in after[len(items) :]:
         yield {"op": "add", "path": f"{path}/-", "value": item}
+
+
+def insertions(before: list[Any], after: list[Any]) -> list[int]:
+    """Return the indexes in `after` of the new items that precede an item of `before`.
+
+    The result is empty unless `after` has all items of `before`, unchanged and in their order.
+    """
+    indexes = []
+    kept_count = 0
+    for index, item in enumerate(after):
+        if kept_count == len(before):
+            break
+        if item == before[kept_count]:
+            kept_count += 1
+        else:
+            indexes.append(index)
+    return indexes if kept_count == len(before) else []
 
 
 def _remove_extra_items(items: list[Any], after: list[Any], path: str) -> Iterator[Operation]:

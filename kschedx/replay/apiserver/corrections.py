@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from kschedx.base.record import Record
-from kschedx.model.api.field_paths import Path, with_field
+from kschedx.model.api.field_paths import Path, with_field, with_item_after
 from kschedx.model.cluster.wording.references import ObjectName
 
 
@@ -24,6 +24,8 @@ class FieldCorrection(Record):
     """The path of the field. If it is empty, the request is not sent at all."""
     value: Any = None
     """The value to write instead. None leaves the field out."""
+    predecessors: Path | None = None
+    """For a list item that is restored, the items that were before it, the nearest first."""
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
@@ -35,6 +37,11 @@ def apply_field_corrections(
 ) -> Any:
     """Return `document`, the plain values of the object `name`, with its corrections applied."""
     for correction in corrections:
-        if correction.name == name and correction.path:
-            document = with_field(document, correction.path, correction.value)
+        path = correction.path
+        if correction.name != name or not path:
+            continue
+        if correction.predecessors is None:
+            document = with_field(document, path, correction.value)
+        else:
+            document = with_item_after(document, path, correction.value, correction.predecessors)
     return document

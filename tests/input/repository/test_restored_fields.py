@@ -6,12 +6,13 @@ from pathlib import Path
 import pytest
 
 from kschedx.advice.edits.rollback import _diff_rows
-from kschedx.model.api.field_paths import with_field
+from kschedx.model.api.field_paths import items_before, with_field, with_item_after
 from kschedx.model.api.pod import Container, PodSpec, PodTemplate, Volume
 from kschedx.model.snapshot.yaml_values import documents
 from tests.findings.sets import COMPLETE
 from tests.input.repository.trees import CLUSTER, as_yaml, commit, git, needs_git, write
 from tests.questions import ask
+from tests.screens import flat
 
 
 def parsed(text):
@@ -120,3 +121,64 @@ def test_the_diff_of_a_rollback_has_no_partial_container_or_volume(earlier, has_
     now = PodTemplate(spec=PodSpec(containers=(Container("main", "kiln:1"),)))
 
     assert bool(list(_diff_rows("Deployment kiln", now, PodTemplate(spec=earlier)))) == has_diff
+
+
+def with_volumes(*lines):
+    """Return the text of BASE with these lines as its volumes."""
+    return as_yaml(with_field(BASE, (*POD, "volumes"), "LINES")).replace(" LINES", "".join(lines))
+
+
+RECIPE = "\n      - name: recipe\n        configMap:\n          name: kiln-recipe"
+SCRATCH = "\n      - name: scratch\n        hostPath:\n          path: /scratch"
+LOGIN = "\n      # Rotated daily.\n      - {name: login, secret: {secretName: 'kiln-login'}}"
+FLOW_LOGIN = "{name: login, emptyDir: {}}]"
+FLOW_RECIPE = "{name: recipe, configMap: {name: kiln-recipe}}, "
+FLOW_SCRATCH = "{name: scratch, hostPath: {path: /scratch}}, "
+
+
+@pytest.mark.parametrize("cluster", CLUSTERS)
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ((RECIPE, SCRATCH, LOGIN), (SCRATCH, LOGIN)),
+        ((RECIPE, SCRATCH, LOGIN), (RECIPE, LOGIN)),
+        ((RECIPE, SCRATCH, LOGIN), (LOGIN,)),
+        ((" [", FLOW_RECIPE, FLOW_SCRATCH, FLOW_LOGIN), (" [", FLOW_RECIPE, FLOW_LOGIN)),
+    ],
+    ids=["first", "middle", "two", "flow style"],
+)
+def test_the_patch_puts_an_item_back_in_its_place(old, new, cluster):
+    write_cluster()
+    commit({"kiln.yaml": with_volumes(*old)})
+    commit({"kiln.yaml": with_volumes(*new)})
+
+    answer = ask("check", ".", *cluster.split(), "--base-ref", "HEAD^", "--diff")
+
+    git("apply", text=answer.out)
+    assert Path("kiln.yaml").read_text() == with_volumes(*old)
+
+
+@pytest.mark.parametrize("command", [("check",), ("try", "kubectl", "replace", "-f")])
+def test_the_diff_shows_the_item_that_follows_a_restored_one(command):
+    write_cluster()
+    write({"kiln.yaml": with_volumes(RECIPE, LOGIN), "../base.yaml": as_yaml(BASE)})
+    base = ["--base", "../base.yaml"] if command == ("check",) else []
+
+    answer = ask(command[0], "-f../dump.yaml", "--complete", *base, *command[1:], "kiln.yaml")
+
+    assert '+ - {name: scratch, hostPath: {path: "/scratch"}} - name: login' in flat(answer.out)
+
+
+@pytest.mark.parametrize("path", [(*POD, "initContainers"), (*MAIN, "env")])
+@pytest.mark.parametrize("removed", ["a", "b", "c", "ab", "ba", "ca", "bc", "cb", "cab"])
+def test_restored_items_get_their_order_whichever_comes_first(path, removed):
+    old = with_field(BASE, path, [{"name": name} for name in "abc"])
+    document = with_field(BASE, path, [{"name": name} for name in "abc" if name not in removed])
+
+    for name in removed:
+        item_path = (*path, f"[{name}]")
+        document = with_item_after(
+            document, item_path, {"name": name}, items_before(old, item_path)
+        )
+
+    assert document == old

@@ -22,7 +22,14 @@ from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
 from kschedx.model.api.convert import WrittenScalar
-from kschedx.model.api.field_paths import Path, field_at, is_list_segment, leaves_in, with_field
+from kschedx.model.api.field_paths import (
+    Path,
+    field_at,
+    is_list_segment,
+    items_before,
+    leaves_in,
+    with_field,
+)
 from kschedx.model.api.kept_fields import completed, has_fields, is_kept_whole
 from kschedx.model.api.schema import Schema, Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
@@ -172,10 +179,23 @@ class ChangePart(Record):
 
     def undoing_corrections(self) -> tuple[FieldCorrection, ...]:
         """Return the corrections that undo this part. A renamed key also gets its old name back."""
-        restore = FieldCorrection(self.object_name, self.line, self.path, self.old_value)
+        restore = self._restoring(self.path, self.old_value)
         if self.renamed is None:
             return (restore,)
-        return replace(restore, path=self.renamed.path, value=self.renamed.old), restore
+        return self._restoring(self.renamed.path, self.renamed.old), restore
+
+    def _restoring(self, path: Path, value: Any) -> FieldCorrection:
+        """Return the correction that writes an earlier value. A list item gets its earlier place.
+
+        The order matters: init containers run in it, and a variable can use only earlier ones.
+        """
+        correction = FieldCorrection(self.object_name, self.line, path, value)
+        if value is None or not (path and is_list_segment(path[-1])):
+            return correction
+        predecessors = items_before(self.write.last_applied, path)
+        if predecessors is None:
+            predecessors = items_before(self.write.before.document, path)
+        return replace(correction, predecessors=predecessors)
 
     def children(self) -> list[Self]:
         """Return a part for each field of an added mapping. One of them alone may be to blame."""
