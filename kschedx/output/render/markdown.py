@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.changes.verdicts.assumption import summary_rows
 from kschedx.output.reports.cards.card import WhatToDo
 from kschedx.output.reports.cards.check import group_similar_notes, problem_card, summary_card
 from kschedx.output.reports.check import CheckReport, Problem
@@ -28,7 +29,7 @@ _MAX_OPEN_CARDS: Final = 3
 
 
 def render_markdown(report: CheckReport, source: str = "") -> str:
-    """Render a heading, the summary, and the card of each problem. Later cards are collapsed.
+    """Render a heading, the summary, the card of each problem, and what the check assumes.
 
     `source` names the input that the cluster was read from, such as "context prod".
     """
@@ -45,9 +46,10 @@ def render_markdown(report: CheckReport, source: str = "") -> str:
         f"### kschedx check {verdict}",
         f"{_escape(report.message)} Simulated with {_escape(report.scheduler_name)}.",
         *cards,
+        "\n".join(_row_bullets(summary_rows(report.assumptions))),
         *map(_escape, closing_lines),
     )
-    return "\n\n".join(blocks) + "\n"
+    return "\n\n".join(filter(None, blocks)) + "\n"
 
 
 def _cards_within_limit(groups: Sequence[Sequence[Problem]]) -> Iterator[str]:

@@ -93,6 +93,8 @@ def _write_notes(page: Page, report: CheckReport, *, shows_everything: bool) -> 
         notes += [f"as in the base, {message}" for message in report.base_finding_messages]
     else:
         notes = [note for note in report.notes if note not in report.minor_notes]
+        unread = [assumption for assumption in report.assumptions if assumption.is_unread]
+        notes += [f"it assumes {row.text}" for row in summary_rows(unread)]
     for note in notes:
         page.write_prose(note, prefix="note: ")
     if notes:
