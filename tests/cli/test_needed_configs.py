@@ -178,6 +178,79 @@ def test_a_stuck_rollout_fails(serve, words):
     assert "create secret generic db" in screen
 
 
+def with_pod_fields(**fields):
+    item = web()
+    item["spec"]["template"]["spec"].update(fields)
+    return item
+
+
+def scaled():
+    item = web("app:1")
+    item["spec"]["replicas"] = 3
+    return item
+
+
+INNOCENT = {
+    "an image": web(),
+    "a security context": with_pod_fields(securityContext={"runAsUser": 1000}),
+    "more replicas": scaled(),
+}
+
+
+@pytest.mark.parametrize("item", INNOCENT.values(), ids=INNOCENT)
+@pytest.mark.parametrize("words", [("check", "a.yaml"), ("try", "kubectl apply -f a.yaml")])
+def test_a_change_is_not_blamed_for_a_secret_that_was_gone(serve, tmp_path, words, item):
+    serve(cluster())
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump(item))
+    code, screen = said(*words)
+
+    assert code == 1
+    assert "1. Create Secret default/db" in screen
+    assert " 2. " not in screen
+    assert "Cause" not in screen
+    assert (" name: db | ^" in screen) == (words[0] == "check")
+
+
+def test_a_new_reference_to_a_secret_that_is_gone_is_still_blamed(serve, tmp_path):
+    other = needing(deployment("other", "100m", "n1"), "db")
+    serve([*cluster("login"), *other, named("Secret", "login")])
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump(web("app:1")))
+
+    assert "back to login" in said("check", "a.yaml")[1]
+
+
+@pytest.mark.parametrize("group", ["containers", "initContainers"])
+def test_the_reference_of_a_cron_job_is_pointed_at(serve, tmp_path, group):
+    old, new = cron_job("report:1"), cron_job("report:2")
+    for item in old, new:
+        spec = item["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+        spec.update({"containers": [{"name": "d", "image": "d:1"}], group: spec["containers"]})
+    serve([node("n1"), old])
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump(new))
+    _, screen = said("check", "a.yaml")
+
+    assert " name: db | ^" in screen
+    assert "report:1" not in screen
+
+
+def test_markdown_has_the_assumptions(serve):
+    serve(cluster(), forbidding("secrets"))
+    _, screen = said("check", "new.yaml", "-o", "markdown")
+
+    assert "* **Assumes:** that image app:2 exists and starts" in screen
+    assert "* **Assumes:** that Secret default/db, which you may not read, still exists" in screen
+
+
+@pytest.mark.parametrize("output", ["text", "markdown"])
+def test_a_finding_does_not_hide_that_a_secret_is_unread(serve, tmp_path, output):
+    serve(cluster(), forbidding("secrets"))
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump(*needing([web()], "db", "new")))
+    _, screen = said("check", "a.yaml", "-o", output)
+
+    assert "Secret new" in screen
+    assert "that Secret default/db, which you may not read, still exists" in screen
+
+
 def test_a_drain_gets_the_fix_too(serve):
     serve(cluster())
 

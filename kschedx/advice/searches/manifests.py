@@ -97,7 +97,7 @@ def _may_be_mistake(issue: Issue) -> bool:
     origin = issue.origin
     is_of_this_apply = origin is not None and origin.about != NEXT_ROLLOUT
     # These come from what is in the cluster already, or from another writer of the object.
-    has_other_cause = issue.topic in (
+    has_other_cause = (origin and origin.predates_change) or issue.topic in (
         RiskTopic.ALREADY_FAILING,
         RiskTopic.DELETED_CLAIM,
         RiskTopic.RECREATED_CLAIM,

@@ -72,6 +72,7 @@ def describe_start_obstacle(name: ObjectName, obstacle: StartObstacle) -> RiskOr
         suspect_fields=suspects.fields_for_obstacle(obstacle),
         about=_finding_subject(obstacle),
         grounds=grounds.of_start_obstacle(obstacle),
+        predates_change=obstacle.predates_change,
     )
     if obstacle.intended_value:
         return replace(origin, facts=MistypedValue(obstacle.path[-1], obstacle.intended_value))

@@ -144,6 +144,9 @@ def fields_for_obstacle(obstacle: StartObstacle) -> tuple[SuspectField, ...]:
             in_pod("containers", "env", "valueFrom", f"{kind}KeyRef", by_name, *in_key_ref),
             in_pod("containers", "envFrom", f"{kind}Ref", by_name, "name"),
             in_pod("volumes", kind, Where((in_volume,), required.name), in_volume),
+            in_pod("volumes", "projected", "sources", kind, by_name, "name"),
+            in_pod("initContainers", "env", "valueFrom", f"{kind}KeyRef", by_name, *in_key_ref),
+            in_pod("initContainers", "envFrom", f"{kind}Ref", by_name, "name"),
         )
     if obstacle.container:
         container = Where(("name",), obstacle.container)

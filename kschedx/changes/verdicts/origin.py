@@ -138,6 +138,8 @@ class RiskOrigin(Record):
     """The API server's refusal of the object's pods, if that is the problem; else None."""
     states_assumptions: Hidden[bool] = False
     """Whether `rows` already say what admission is assumed to add to pods, such as a sidecar."""
+    predates_change: bool | None = None
+    """For one obstacle to the start of pods, whether it predates the change; otherwise None."""
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that the object's change touches."""
     grounds: Hidden[Grounds] = Grounds()

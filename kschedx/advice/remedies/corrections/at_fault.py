@@ -14,7 +14,7 @@ from kschedx.base.record import Record, cached_property
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import SuspectField
-from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode
+from kschedx.changes.verdicts.risk import DoubtCode, Issue, Risk, RiskCode
 from kschedx.model.api.field_paths import Path, is_list_segment, leaves_in
 from kschedx.model.cluster.admission.pod_creation import SecurityRefusal
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
@@ -46,6 +46,19 @@ class FaultLocation(Record, dict=True):
             event.pod.uid for event in world.events if concerns_all_pods or event.workload in owners
         }
         return [obstacle for uid, obstacle in world.cannot_start.items() if uid in pod_uids]
+
+    @property
+    def predates_change(self) -> bool:
+        """Whether the issue is only that new pods lack an object which was missing before too.
+
+        Without the change no pod would be new, so taking back any part of it would seem to help.
+        """
+        if self.issue.origin and self.issue.origin.predates_change is not None:
+            return self.issue.origin.predates_change
+        if self.issue.code not in (RiskCode.STUCK, RiskCode.LOSS, DoubtCode.REFERENCE):
+            return False
+        obstacles = self.start_obstacles
+        return bool(obstacles) and all(obstacle.predates_change for obstacle in obstacles)
 
     @cached_property
     def is_refused_by_pod_security(self) -> bool:

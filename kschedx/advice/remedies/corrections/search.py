@@ -154,6 +154,8 @@ class _Search(Record):
     ) -> Iterator[CorrectionResult]:
         """Yield `result` with the parts to blame, and then with a fix that takes them back."""
         blame = self.blame
+        if blame.at_fault.predates_change:
+            return
         suspects = list(result.corrected_parts or blame.suspects)
         # If the change is a single deliberate value, the answer has named that already.
         treatments = [part.treatment for part in blame.change.parts]

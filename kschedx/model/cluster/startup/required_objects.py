@@ -111,7 +111,13 @@ class RequiredObjects(Record, dict=True):
                 is_key_left_out=bool(
                     missing.key and written and lack in (_Lack.ABSENT, _Lack.DELETED)
                 ),
+                predates_change=written is None and self._was_required(wanted),
             )
+
+    def _was_required(self, wanted: RequiredObject) -> bool:
+        """Return whether the workload before the change required `wanted`, met or not."""
+        before = self.cluster.before_changes or self.cluster
+        return wanted in requirements_met_by_running(self.stored, before)
 
     def assumed_objects(self) -> Iterator[RequiredObject]:
         """Yield the required objects that are taken to exist only because pods have needed them."""
