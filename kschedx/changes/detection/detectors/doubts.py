@@ -22,6 +22,7 @@ from kschedx.changes.detection.failed_starts import (
 )
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.rollbacks import rollback_doubts
+from kschedx.changes.detection.unseen_refusals import unseen_refusal_doubts
 from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.scenarios.missing_pods import why_undecided
 from kschedx.changes.scenarios.summary import (
@@ -73,6 +74,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     yield from _start_doubts(change.on_delete_replacements.doubted_starts, is_about_outcome=False)
 
     yield from _dry_run_doubts(change)
+    yield from unseen_refusal_doubts(change.writes, change.before)
     yield from _search_limit_doubts(change)
 
 

@@ -22,6 +22,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.new_pods.additions import workloads_under_new_policies
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import NewPods
+from kschedx.changes.detection.refusals.adoption import adoption_doubts
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
@@ -110,6 +111,7 @@ def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
     for doubt in doubts:
         origin = RiskOrigin(without_api_group(doubt.objects[0]), doubt.message, about="effect")
         yield replace(doubt, is_about_outcome=False).with_origin(origin)
+    yield from adoption_doubts(plan)
 
 
 def _is_binding_without_pods(write: Write, plan: ApplyPlan) -> bool:

@@ -1,0 +1,122 @@
+"""Finds the writes that the simulated API server accepts, but that the real one may refuse.
+
+In each case the manifests show a likely reason, and the input lacks the fact that would settle it.
+For example, a manifest states a `resourceVersion`, and the stored object was not read.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from kschedx.base.words import join_names
+from kschedx.changes.deploy.accounting import without_api_group
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.schema import Value
+from kschedx.model.ecosystem.custom_resources import text_at
+from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
+from kschedx.model.snapshot.other_objects import is_custom
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.objects.version import Knowledge
+from kschedx.replay.apiserver.write import Stored, Write
+
+_DEFINITION: Final = "CustomResourceDefinition"
+_RESOURCE_VERSION: Final = "metadata.resourceVersion"
+_UPDATABLE_POD_FIELDS: Final = frozenset(
+    {
+        "activeDeadlineSeconds",
+        "affinity",
+        "image",
+        "nodeSelector",
+        "schedulingGates",
+        "terminationGracePeriodSeconds",
+        "tolerations",
+    }
+)
+"""The fields of a pod that an update may change in some cases, which the simulated server tests.
+
+Upstream: pkg/apis/core/validation/validation.go, ValidatePodUpdate.
+"""
+
+
+def unseen_refusal_doubts(writes: Sequence[Write], cluster: Snapshot) -> Iterator[Doubt]:
+    """Yield a doubt for each manifest that may be refused. `cluster` is as before the writes."""
+    accepted = [write for write in writes if isinstance(write, Stored) and _manifest_of(write)]
+    definitions = _definitions(accepted, cluster)
+    for write in accepted:
+        if write.dry_run.is_accepted and write.name.kind not in definitions:
+            continue
+        reasons = {
+            "served version": _unserved_version(write, definitions),
+            "resourceVersion": _uncompared_version(write, cluster),
+            "fixed fields": _fixed_pod_fields(write),
+        }
+        for about, reason in reasons.items():
+            if reason:
+                name = without_api_group(write.name)
+                origin = RiskOrigin(name, f"the API server may refuse {name}", reason, about=about)
+                yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
+
+
+def _manifest_of(write: Write) -> Value:
+    manifest = write.requested_object and write.requested_object.manifest
+    return dict(manifest or {})
+
+
+def _definitions(writes: Sequence[Write], cluster: Snapshot) -> dict[str, Value]:
+    """Return the CustomResourceDefinitions of the dump and of the change, by "KIND.GROUP"."""
+    if not any(is_custom(text_at(_manifest_of(write), "apiVersion")) for write in writes):
+        return {}
+    stored = (key for key in cluster.untyped_objects if key[0] == _DEFINITION)
+    documents = [cluster.untyped_object(*key) or {} for key in stored]
+    documents += (_manifest_of(write) for write in writes if write.name.kind == _DEFINITION)
+    return {
+        f"{text_at(document, 'spec.names.kind')}.{text_at(document, 'spec.group')}": document
+        for document in documents
+    }
+
+
+def _unserved_version(write: Write, definitions: dict[str, Value]) -> str:
+    """Return a clause if the definition of a custom kind does not serve the manifest's version."""
+    versions = mappings_in_list(value_at(definitions.get(write.name.kind), "spec.versions"))
+    served = [text_at(version, "name") for version in versions if version.get("served")]
+    version = text_at(_manifest_of(write), "apiVersion").rpartition("/")[2]
+    if not served or version in served:
+        return ""
+    return f"its {_DEFINITION} serves {join_names(served)}, and not {version}"
+
+
+def _uncompared_version(write: Write, cluster: Snapshot) -> str:
+    """Return a clause if the manifest has a resourceVersion that is not known to be current."""
+    stated = text_at(_manifest_of(write), _RESOURCE_VERSION)
+    if not stated.isdecimal() or not int(stated) or cluster.invented_node_count:
+        return ""
+    requested = write.requested_object
+    assert requested is not None
+    was_read = requested.type is not None and cluster.was_read(requested.type, requested.namespace)
+    if was_read and write.before.typed_object is None:
+        return ""  # the tools leave the version out when they create an object
+    is_from_cluster = write.before.known_fields is not Knowledge.MANIFEST_ONLY
+    stored = text_at(write.before.document, _RESOURCE_VERSION) if is_from_cluster else ""
+    if stated == stored:
+        return ""
+    known = "the input has another one" if stored else "the input lacks that"
+    return f"its manifest has a resourceVersion, which must be the current one, and {known}"
+
+
+def _fixed_pod_fields(write: Write) -> str:
+    """Return a clause if a manifest may change fixed fields of a pod that has no last manifest.
+
+    Admission has changed the stored pod, so a difference from it is no proof of a refusal.
+    """
+    if not isinstance(write.before.typed_object, Pod) or write.last_applied is not None:
+        return ""
+    fields = set()
+    for change in write.changes:
+        if change.path[0] == "spec" and change.new is not None:
+            is_in_container = change.path[1] in ("containers", "initContainers")
+            # Such a path is, for example, spec, containers, [app], command.
+            fields.add(change.path[3] if is_in_container and change.path[3:] else change.path[1])
+    if fixed := sorted(fields - _UPDATABLE_POD_FIELDS):
+        return f"a pod cannot change its {join_names(fixed)}, and its last manifest is not known"
+    return ""
