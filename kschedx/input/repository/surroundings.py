@@ -20,12 +20,13 @@ from kschedx.input.files.manifests import Manifests, find_read_error, mentions_k
 from kschedx.input.files.sources import Document
 from kschedx.input.files.stricter_policies import tightened_namespaces
 from kschedx.input.repository.builds import Build, Item, Name, PlainFiles, is_namespaced
+from kschedx.input.repository.charts import chart_folders
 from kschedx.input.repository.clusters import ClusterBuilds, shown_name
 from kschedx.input.repository.problems import ExcludedError, OutOfReachError
 from kschedx.input.repository.rendering import Renderer
-from kschedx.input.repository.repository import Repository
+from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE
-from kschedx.input.repository.tree import ROOT
+from kschedx.input.repository.tree import ROOT, content_of, join_in_tree
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -51,6 +52,7 @@ _USERS_OF_QUOTA: Final = (
 )
 """The kinds that use up a part of a quota for as long as they exist."""
 _LIMITING_KINDS: Final = ("LimitRange", "ResourceQuota")
+_RELEASE_KIND: Final = "HelmRelease"
 _CORRECT_ERROR: Final = "correct that error"
 
 
@@ -68,6 +70,8 @@ class UnchangedBuilds(Record, dict=True):
     def relevant_objects(self) -> list[tuple[Build, Item]]:
         """Return the unchanged objects that the change may depend on, each after its build."""
         relevant: list[tuple[Build, Item]] = []
+        if self._affected_namespaces and self._has_chart_with_policy():
+            self._follow_releases(self._affected_namespaces)
         for kind, word in _POLICY_WORDS.items():
             relevant += self._find_objects(_is_of_kind(kind), self._affected_namespaces, word)
         for name in self._missing_references:
@@ -82,11 +86,33 @@ class UnchangedBuilds(Record, dict=True):
             self._namespace_of(item) for _, item in relevant if item.name.kind == "ResourceQuota"
         }
         restricted_namespaces.update(self._namespaces_of_changed_policies())
+        self._follow_releases({*restricted_namespaces, *self._tightened_namespaces})
         if restricted_namespaces:
             relevant += self._find_objects(_is_of_kind(*_USERS_OF_QUOTA), restricted_namespaces)
         relevant += self._find_objects(_makes_other_pods, self._tightened_namespaces)
         in_change = self.new.documents.keys() | self.base.documents.keys()
         return [(build, item) for build, item in relevant if self._key_of(item) not in in_change]
+
+    def _has_chart_with_policy(self) -> bool:
+        """Return whether an unchanged HelmRelease may deploy a policy from a local chart."""
+        builds = [build for build in self._unchanged_builds if build.has_word(_RELEASE_KIND)]
+        if not builds:
+            return False
+        tree = self._root.new.tree
+        words = [word.encode() for word in _POLICY_WORDS.values()]
+        folders = tuple(f"{join_in_tree(folder, 'templates')}/" for folder in chart_folders(tree))
+        paths = tree.all_files() if folders else ()
+        texts = (content_of(tree, path) for path in paths if path.startswith(folders))
+        return any(word in text for text in texts for word in words)
+
+    def _follow_releases(self, namespaces: Collection[str]) -> None:
+        """Add the builds of the HelmReleases that unchanged builds may have for `namespaces`."""
+        parents = self._builds_for(namespaces, _RELEASE_KIND)
+        # A build that only one version has would count as changed, so both are run.
+        for version in filter(None, (self._root.new, self._root.old)):
+            names = {build.name for build in parents}
+            if pending := [build for build in version.pending if build.name in names]:
+                version.run(pending)
 
     def unread_parts(self, repository: Repository) -> Iterator[SkippedInput]:
         """Yield the unchanged files and builds that cannot be read, and may decide the change.
@@ -194,16 +220,18 @@ class UnchangedBuilds(Record, dict=True):
         is_namespace = item.name.kind == Namespace.kind_name
         return item.name._replace(namespace="" if is_namespace else self._namespace_of(item))
 
-    @cached_property
+    @property
+    def _root(self) -> RenderedRoot:
+        """The outermost folder from which all parts of the cluster come."""
+        return self.cluster.parts[0].rendered_root
+
+    @property
     def _unchanged_builds(self) -> Sequence[Build]:
         """The cluster's builds that the change does not touch; none if it affects no namespace."""
         if not self._affected_namespaces:
             return ()
-        rendered = self.cluster.parts[
-            0
-        ].rendered_root  # all parts come from the same outermost folder
         touched = {part.build_name for part in self.cluster.parts}
-        builds = (build for name, build in rendered.new.builds.items() if name not in touched)
+        builds = (build for name, build in self._root.new.builds.items() if name not in touched)
         return [build for build in builds if build.destination == self.cluster.destination]
 
     @cached_property
