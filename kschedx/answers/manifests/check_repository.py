@@ -35,6 +35,7 @@ from kschedx.input.repository.excluded_objects import objects_from, objects_in_b
 from kschedx.input.repository.manifest_reader import ManifestReader
 from kschedx.input.repository.origins import FieldTracer
 from kschedx.input.repository.patches import Patcher
+from kschedx.input.repository.removed_roots import RemovedRoots
 from kschedx.input.repository.rendering import Renderer
 from kschedx.input.repository.repository import Repository
 from kschedx.input.repository.roots import FILE
@@ -93,6 +94,15 @@ class RenderedRepository:
         roots = repository.render(
             self.renderer, tree or repository.tree, on_progress, as_one=question.is_one_cluster
         )
+        if repository.base is not None:
+            roots += RemovedRoots(
+                repository,
+                repository.base,
+                self.renderer,
+                tuple(roots),
+                is_one_cluster=question.is_one_cluster,
+                includes_charts=question.change_template.prune is True,
+            ).find()
         self._all_roots = roots
         # One cluster cannot hold both `app` and `app/overlays/prod`. If the user has named `app`,
         # its overlays are skipped.

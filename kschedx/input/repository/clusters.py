@@ -42,6 +42,12 @@ class Part(Record):
     rendered_root: RenderedRoot
     build_name: Name
 
+    @property
+    def current_name(self) -> Name:
+        """The name of the build, or that of its successor if the change moves its folder."""
+        successor = self.rendered_root.successor
+        return successor.build_name if successor else self.build_name
+
     def objects_lost_in_new_gaps(self) -> set[Name]:
         """Return the objects that the build no longer renders, if the change gives it a new gap.
 
@@ -147,7 +153,8 @@ def clusters_of(
             build = rendered.new.builds.get(name) or (rendered.old or rendered.new).builds[name]
             is_selected = destination in (None, build.destination or "in-cluster")
             if is_selected or _may_target_any_cluster(build):
-                key = rendered.root.environment or rendered.root.folder, build.destination
+                root = rendered.successor.root if rendered.successor else rendered.root
+                key = root.environment or root.folder, build.destination
                 groups.setdefault(key, []).append(Part(rendered, name))
     _require_destination(roots, destination, is_needed=as_one)
     if as_one:
@@ -171,13 +178,15 @@ def _split_by_environment(
     Only a root of several plain folders can have environments.
     """
     objects_by_folder: dict[str, dict[Hashable, Any]] = {}
-    if len(parts) > 1 and all(part.build_name.kind == FOLDER for part in parts):
-        objects_by_folder = {part.build_name.name: _objects_of(part, namespace) for part in parts}
+    if len(parts) > 1 and all(part.current_name.kind == FOLDER for part in parts):
+        for part in parts:
+            objects = objects_by_folder.setdefault(part.current_name.name, {})
+            objects.update(_objects_of(part, namespace))
     root_environments = find_environments(objects_by_folder)
     if not root_environments:
         yield root_folder, tuple(parts)
     for environment in root_environments:
-        environment_parts = (part for part in parts if part.build_name.name in environment.paths)
+        environment_parts = (part for part in parts if part.current_name.name in environment.paths)
         yield environment.name, tuple(environment_parts)
 
 
