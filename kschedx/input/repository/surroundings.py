@@ -70,7 +70,7 @@ class UnchangedBuilds(Record, dict=True):
     def relevant_objects(self) -> list[tuple[Build, Item]]:
         """Return the unchanged objects that the change may depend on, each after its build."""
         relevant: list[tuple[Build, Item]] = []
-        if self._affected_namespaces and self._has_chart_with_policy():
+        if self._has_chart_with_policy():
             self._follow_releases(self._affected_namespaces)
         for kind, word in _POLICY_WORDS.items():
             relevant += self._find_objects(_is_of_kind(kind), self._affected_namespaces, word)
@@ -107,10 +107,11 @@ class UnchangedBuilds(Record, dict=True):
 
     def _follow_releases(self, namespaces: Collection[str]) -> None:
         """Add the builds of the HelmReleases that unchanged builds may have for `namespaces`."""
-        parents = self._builds_for(namespaces, _RELEASE_KIND)
+        names = {build.name for build in self._builds_for(namespaces, _RELEASE_KIND)}
+        if not names:
+            return
         # A build that only one version has would count as changed, so both are run.
         for version in filter(None, (self._root.new, self._root.old)):
-            names = {build.name for build in parents}
             if pending := [build for build in version.pending if build.name in names]:
                 version.run(pending)
 
