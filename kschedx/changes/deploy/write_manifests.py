@@ -198,7 +198,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
             *write.name.as_tuple
         )
         if write.name.kind in CONFIG_KINDS and is_new:
-            yield from _describe_full_quotas(write.name, server.snapshot)
+            yield from describe_full_quotas(write.name, server.snapshot)
 
 
 def _unchecked_security_level(named: RequestedObject, write: Write, server: ScriptServer) -> str:
@@ -212,9 +212,7 @@ def _unchecked_security_level(named: RequestedObject, write: Write, server: Scri
     return level.name if level else ""
 
 
-def _describe_full_quotas(
-    name: ObjectName, cluster: Snapshot
-) -> Iterator[tuple[str, DoubtSubject]]:
+def describe_full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[tuple[str, DoubtSubject]]:
     """Yield a clause and a subject for each quota that may refuse a new ConfigMap or Secret.
 
     These kinds are not read, so their number is taken from the quota's status, plus those that the

@@ -76,6 +76,11 @@ class ChartRenderer(Record, dict=True):
         return {}
 
     @cached_property
+    def chart(self) -> Chart:
+        """The chart that the command names. Raises NotRenderedError."""
+        return self.workstation.chart(self.call.arguments[1], pulling_options(self.call))
+
+    @cached_property
     def _own_values(self) -> dict[ReleaseName, dict[str, Any]]:
         """A cache for `_parse_own_values`."""
         return {}
@@ -206,7 +211,7 @@ class ChartRenderer(Record, dict=True):
     def _build(self, release: ReleaseName, number: int, server: Release) -> HelmBuild:
         """Return the description of a `helm template` run for the chart, still without values."""
         find_program("helm")
-        chart = self.workstation.chart(self.call.arguments[1], pulling_options(self.call))
+        chart = self.chart
         return HelmBuild(
             name=Name(CHART, release.namespace, release.name),
             source=Source(str(release)),

@@ -1,0 +1,84 @@
+"""Finds the reasons why a Helm command may fail although all its objects are accepted.
+
+Helm stores each revision in a Secret, which the API server may refuse. And --wait waits for claims
+too, of which some are bound only when a pod uses them.
+"""
+
+import gzip
+import json
+from base64 import b64encode
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from kschedx.changes.deploy.helm.revisions import ReleaseName, RevisionContent, stored_object
+from kschedx.changes.deploy.write_manifests import describe_full_quotas
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.input.repository.charts import Chart
+from kschedx.model.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.snapshot import Snapshot
+
+_MAX_RECORD_BYTES: Final = (1 << 20) * 9 // 10
+"""A Secret holds 1 MiB. A tenth is left for what the estimate lacks, such as the user's values."""
+
+
+def record_doubts(
+    release: ReleaseName, number: int, content: RevisionContent, chart: Chart, cluster: Snapshot
+) -> Iterator[Doubt]:
+    """Yield a doubt for each reason why the Secret of the revision `number` may be refused."""
+    name = ObjectName("Secret", release.namespace, f"sh.helm.release.v1.{release.name}.v{number}")
+    for clause, subject in describe_full_quotas(name, cluster):
+        yield Doubt(clause, subject, code=DoubtCode.MAY_BE_REFUSED)
+    if _may_be_too_large(content, chart):
+        clause = f"{release} may exceed the 1 MiB of the Secret in which Helm stores it"
+        yield Doubt(clause, Uncertainty.INVALID_FIELD.of(name), code=DoubtCode.MAY_BE_REFUSED)
+
+
+def _may_be_too_large(content: RevisionContent, chart: Chart) -> bool:
+    """Return whether Helm's record of a revision is near the limit of a Secret, or above it.
+
+    The record has the manifests, and the chart's files in base64, without those of subcharts. Helm
+    compresses it, and encodes it in base64 again.
+
+    Upstream: Helm pkg/storage/driver/util.go encodeRelease.
+    """
+    files = (file for path, file in chart.files.items() if not path.startswith("charts/"))
+    record = json.dumps(content.documents, default=str).encode()
+    record += b"".join(b64encode(file.content) for file in files)
+    if len(record) < _MAX_RECORD_BYTES // 2:  # this saves the compression for most charts
+        return False
+    return len(b64encode(gzip.compress(record))) > _MAX_RECORD_BYTES
+
+
+def unused_claim_doubts(content: RevisionContent, cluster: Snapshot) -> Iterator[Doubt]:
+    """Yield a doubt for each claim of a revision that --wait waits for, and that waits for a pod.
+
+    `cluster` has the revision's objects.
+    """
+    # Hooks are not among these objects. A CronJob's pods come too late.
+    manifests = [
+        named.manifest for name, named in content.objects.items() if name.kind != "CronJob"
+    ]
+    used = set(_claim_names_in(manifests))
+    for name, named in content.objects.items():
+        claim = stored_object(named, name, cluster)
+        if not isinstance(claim, PersistentVolumeClaim) or claim.spec.volume_name:
+            continue
+        storage_class = cluster.get(StorageClass, claim.spec.storage_class_name or "")
+        if storage_class is None or storage_class.volume_binding_mode != WAIT_FOR_FIRST_CONSUMER:
+            continue
+        if claim.name not in used:
+            clause = f"Helm waits until {name} is bound, which needs a pod that uses it"
+            yield Doubt(clause, Uncertainty.WAIT.of(name))
+
+
+def _claim_names_in(value: object) -> Iterator[str]:
+    """Yield each `claimName` at any depth, so that the pods of custom resources count too."""
+    if isinstance(value, Mapping):
+        if isinstance(name := value.get("claimName"), str):
+            yield name
+        value = list(value.values())
+    if isinstance(value, list):
+        for item in value:
+            yield from _claim_names_in(item)
