@@ -437,6 +437,27 @@ def test_a_dump_with_all_config_maps_outranks_a_ready_pod(tmp_path, name, config
     assert answer.out.startswith("OK") is not is_gone
 
 
+@pytest.mark.parametrize("name", ["a restart", "a rollout", "a drain", "a failure", "check"])
+def test_the_details_say_what_a_snapshot_does_not_show(serve, tmp_path, name):
+    items = cluster("mode", field="configMapRef")
+    (tmp_path / "new.yaml").write_text(
+        yaml.safe_dump(*needing([web()], "mode", field="configMapRef"))
+    )
+    for file, config_maps in ("gone.json", [ROOT_CA]), ("there.json", [ROOT_CA, MODE]):
+        (tmp_path / file).write_text(json.dumps({"kind": "List", "items": items + config_maps}))
+    ask("snapshot", "saved.json", "-f", "gone.json", "--complete")
+    command, *words = NEW_PODS[name]
+
+    def is_said(*options):
+        screen = flat(ask(command, *options, *words).out)
+        return "ConfigMap default/mode, which the input does not show, still exists" in screen
+
+    assert is_said("-f", "saved.json", "--details")
+    assert not is_said("-f", "saved.json")
+    assert not is_said("-f", "gone.json", "--details")
+    assert not is_said("-f", "there.json", "--details")
+
+
 def test_a_dump_with_all_config_maps_shows_nothing_about_secrets(tmp_path):
     items = [*cluster(), ROOT_CA, named("Secret", "other")]
 

@@ -15,6 +15,7 @@ from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.nodes.drain import DrainPlan, DrainReporter
 from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.needed_configs import describe_assumed_configs
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.rollouts.upgrade import (
     RolloutReporter,
@@ -108,7 +109,11 @@ def try_script(
             rows=card_rows_with_grace_periods(result, *setup.doubt_rows(snapshot), *fix_rows),
             outlook=" ".join(filter(None, sentences)),
             effects=result.effects,
-            assumptions=(describe_timing(options.timing), _AT_ONCE),
+            assumptions=(
+                describe_timing(options.timing),
+                _AT_ONCE,
+                *describe_assumed_configs(result, setup),
+            ),
             search=result.order_search,
             commands=tried_commands,
             undone=tuple(risk.message for risk in assessment.risks if risk.code is RiskCode.UNDONE),

@@ -20,7 +20,12 @@ from kschedx.answers.manifests.check_result import (
 )
 from kschedx.answers.question.failed_reads import require_reads_for_findings
 from kschedx.answers.question.limited import with_work_limit
-from kschedx.answers.question.needed_configs import needs_of_apply, simulate_with_needed_configs
+from kschedx.answers.question.needed_configs import (
+    assumed_from_file,
+    is_file_input,
+    needs_of_apply,
+    simulate_with_needed_configs,
+)
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
@@ -85,6 +90,8 @@ def check_cluster(  # noqa: PLR0913
     (new, in_base, applied), unread_configs = simulate_with_needed_configs(
         find_in, lambda found: needs_of_apply(found[-1]), snapshot, setup
     )
+    if is_file_input(snapshot, setup):
+        unread_configs = assumed_from_file(needs_of_apply(applied), snapshot)
     is_cluster_assumed = bool(assumed_cluster_notes)
     if is_cluster_assumed:
         # Pods that must keep apart may spread to the nodes that were assumed for other workloads,

@@ -13,6 +13,7 @@ from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.any_change.change_fixes import search_change_fixes
 from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.needed_configs import describe_assumed_configs
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.question.targets import find_node
 from kschedx.answers.rollouts.upgrade import describe_timing
@@ -181,7 +182,10 @@ class DrainReporter(Record, dict=True):
 
     @cached_property
     def _assumptions(self) -> tuple[str, ...]:
-        return tuple(_describe_assumptions(self.plan, self._analysis.worst_run))
+        return (
+            *_describe_assumptions(self.plan, self._analysis.worst_run),
+            *describe_assumed_configs(self.result, self.setup),
+        )
 
 
 def _has_begun(simulated: SimulatedMaintenance) -> bool:

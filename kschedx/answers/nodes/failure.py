@@ -12,6 +12,7 @@ from typing import Final
 from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.any_change.change_fixes import search_change_fixes
 from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.needed_configs import describe_assumed_configs
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.question.targets import find_node
 from kschedx.answers.rollouts.upgrade import describe_timing
@@ -95,7 +96,11 @@ def simulate_failure(
         ),
         outlook=" ".join(filter(None, (*_outlook_sentences(run, action), answer_outlook(result)))),
         effects=effects,
-        assumptions=(describe_timing(plan.timing), *_ASSUMPTIONS),
+        assumptions=(
+            describe_timing(plan.timing),
+            *_ASSUMPTIONS,
+            *describe_assumed_configs(result, setup),
+        ),
         search=result.order_search,
         nodes=nodes,
         out_of_service=plan.out_of_service,

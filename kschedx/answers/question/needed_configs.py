@@ -19,14 +19,14 @@ from kschedx.base.work import work_checkpoint
 from kschedx.changes.deploy.target import SAME
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.runs import as_script_run
-from kschedx.changes.verdicts.assumption import Assumption
+from kschedx.changes.verdicts.assumption import Assumption, existence_clause
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.mutations.example import example_workload_of, stored_workload
-from kschedx.model.cluster.startup.required_objects import RequiredObjects
+from kschedx.model.cluster.startup.required_objects import RequiredObjects, is_shown_missing
 from kschedx.model.cluster.startup.started_pods import sources_of
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import (
@@ -35,6 +35,7 @@ from kschedx.model.cluster.workloads.ownership import (
     owner_of,
     pods_of,
 )
+from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.admission.unread_fields import workload_of_next_pods
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
@@ -121,6 +122,30 @@ def assess_with_needed_configs(
     """Return `assess_in(snapshot)`, given what the live cluster says about the new pods' needs."""
     result, unread = simulate_with_needed_configs(assess_in, _needs_of_change, snapshot, setup)
     return replace(result, unread_configs=unread) if unread else result
+
+
+def assumed_from_file(needed: NeededConfigs, snapshot: Snapshot) -> tuple[Assumption, ...]:
+    """Return an assumption for each needed object that a snapshot or a dump says nothing about."""
+    return tuple(
+        Assumption(name, is_unread=True, is_from_file=True)
+        for name in sorted(needed.of_pods)
+        if name.as_tuple not in snapshot.untyped_objects
+        and not is_shown_missing(RequiredObject(name.kind, name.name), name.namespace, snapshot)
+    )
+
+
+def is_file_input(snapshot: Snapshot, setup: Setup) -> bool:
+    """Return whether the cluster is a real one, which cannot be asked."""
+    return setup.config_finder is None and not snapshot.invented_node_count
+
+
+def describe_assumed_configs(result: ChangeResult, setup: Setup) -> Iterator[str]:
+    """Yield a sentence on the objects that new pods need and a file lacks, if there are any."""
+    if not is_file_input(result.before, setup):
+        return
+    needed = NeededConfigs.of(result.world.starts.checked.values(), result.world.snapshot)
+    if assumed := assumed_from_file(needed, result.before):
+        yield existence_clause(assumed)
 
 
 def _needs_of_change(result: ChangeResult) -> NeededConfigs:

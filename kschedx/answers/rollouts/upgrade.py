@@ -16,6 +16,7 @@ from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.any_change.change_fixes import search_change_fixes
 from kschedx.answers.question.limited import with_work_limit
+from kschedx.answers.question.needed_configs import describe_assumed_configs
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.rollouts.sent_change import SentChange
 from kschedx.answers.rollouts.uncertain_outcome import (
@@ -315,7 +316,10 @@ class RolloutReporter(Record, dict=True):
 
     @cached_property
     def _assumptions(self) -> tuple[str, ...]:
-        return tuple(_describe_assumptions(self.result.worst_rollout, self.setup, self.options))
+        return (
+            *_describe_assumptions(self.result.worst_rollout, self.setup, self.options),
+            *describe_assumed_configs(self.result, self.setup),
+        )
 
     def _compare_policies(self) -> tuple[PolicyOutcome, ...]:
         """Return the outcome with each hypothetical scheduler, if that is wanted and can differ."""

@@ -37,30 +37,36 @@ class Assumption(Record):
     has_pods: Hidden[bool] = False
     """Whether the object has a pod template, as a workload does."""
     is_unread: Hidden[bool] = False
-    """Whether the object is a ConfigMap or Secret that new pods need and the user may not read."""
+    """Whether the object is a ConfigMap or Secret that new pods need, and that was not read."""
+    is_from_file: Hidden[bool] = False
+    """Whether it is unread because the input is a file. Otherwise the user may not read it."""
 
     @published
     def message(self) -> str:
         """A clause on what is assumed."""
         if self.is_unread:
-            return _existence_clause([self])
+            return existence_clause([self])
         return ", and that ".join(_clauses([self]))
 
 
 def summary_rows(assumptions: Sequence[Assumption]) -> Iterator[Row]:
-    """Yield one row for all changes that are assumed to work, and one for all unread objects."""
+    """Yield one row for all changes that are assumed to work, and one for forbidden objects."""
     if changes := [assumption for assumption in assumptions if not assumption.is_unread]:
         with_pods = [assumption for assumption in changes if assumption.has_pods]
         if_not = with_pods[0].if_not if len(with_pods) == 1 else _describe_worst_case(with_pods)
         combined = _assumes_row(", and that ".join(_clauses(changes)), if_not)
         yield replace(combined, is_detail=all(map(_changes_only_timing, changes)))
-    if unread := [assumption for assumption in assumptions if assumption.is_unread]:
-        yield _assumes_row(_existence_clause(unread), "")
+    unread = (assumption for assumption in assumptions if assumption.is_unread)
+    if forbidden := [assumption for assumption in unread if not assumption.is_from_file]:
+        yield _assumes_row(existence_clause(forbidden), "")
 
 
 def assumption_rows(assumptions: Sequence[Assumption]) -> Iterator[Row]:
     """Yield the `summary_rows`. If there are several changes, --details adds a row for each."""
     yield from summary_rows(assumptions)
+    # Nearly every answer from a file assumes this, so it is only a detail.
+    if not_in_file := [assumption for assumption in assumptions if assumption.is_from_file]:
+        yield _assumes_row(existence_clause(not_in_file), "").as_detail()
     changes = [assumption for assumption in assumptions if not assumption.is_unread]
     if len(changes) == 1:
         return
@@ -71,13 +77,14 @@ def assumption_rows(assumptions: Sequence[Assumption]) -> Iterator[Row]:
         yield replace(row, text=f"{subject}{row.text}")
 
 
-def _existence_clause(unread: Sequence[Assumption]) -> str:
+def existence_clause(unread: Sequence[Assumption]) -> str:
     """Return a clause such as "Secret a/b, which you may not read, still exists"."""
     names = [str(assumption.object) for assumption in unread]
     if len(names) > _MAX_NAMED:
         names[_MAX_NAMED:] = [f"{len(names) - _MAX_NAMED} more"]
     verb = inflect(len(unread), "exists", "exist")
-    return f"{join_all(names)}, which you may not read, still {verb}"
+    reason = "the input does not show" if unread[0].is_from_file else "you may not read"
+    return f"{join_all(names)}, which {reason}, still {verb}"
 
 
 def _changes_only_timing(assumption: Assumption) -> bool:
