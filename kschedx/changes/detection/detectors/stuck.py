@@ -201,6 +201,11 @@ def risk_of_later_obstacle(topic: RiskTopic, origin: RiskOrigin) -> Risk:
     return Risk.of(RiskCode.STUCK, topic, origin)
 
 
+def risk_of_hook_order(topic: RiskTopic, origin: RiskOrigin) -> Risk:
+    """Return the risk that a deploy stops because of when a hook is created or deleted."""
+    return Risk.of(RiskCode.STUCK, topic, origin)
+
+
 def _unless_helped(risk: Risk) -> Risk:
     """Return the risk as one that a command whose effect is not simulated may remove."""
     clause = f"unless another command helps, {risk.clause}"
