@@ -181,6 +181,15 @@ def test_a_later_hook_may_be_left_from_an_earlier_deploy():
     assert messages(checked(objects, stored=[stored])) == []
 
 
+def test_the_next_run_of_a_cron_job_lacks_a_deleted_hook():
+    spec = {"schedule": "0 * * * *", "jobTemplate": {"spec": job("Secret")["spec"]}}
+    cron_job = job() | {"kind": "CronJob", "spec": spec}
+
+    report = checked([hook(needed("Secret"), PRE, SUCCEEDED), cron_job])
+
+    assert [risk["code"] for risk in report["assessment"]["risks"]] == ["no-restart"]
+
+
 def test_a_hook_that_deletes_a_stored_claim_loses_its_data():
     stored = needed(CLAIM) | {"metadata": {"name": "x", "namespace": "prod", "uid": "2"}}
     stored |= {"spec": stored["spec"] | {"volumeName": "v"}, "status": {"phase": "Bound"}}

@@ -133,6 +133,11 @@ def risk_of_refused_next_hook(refused: RiskOrigin) -> Risk:
     return Risk.of(RiskCode.NO_RESTART, RiskTopic.MAY_STOP, origin)
 
 
+def risk_of_deleted_hook(topic: RiskTopic, origin: RiskOrigin) -> Risk:
+    """Return the risk of a workload whose later pods need a hook that the deploy deletes."""
+    return Risk.of(RiskCode.NO_RESTART, topic, replace(origin, about=NEXT_ROLLOUT))
+
+
 def _refused_next_pods(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each unchanged, running workload whose next pod would be refused.
 

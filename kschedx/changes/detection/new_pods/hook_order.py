@@ -14,7 +14,8 @@ from kschedx.changes.deploy.manifests.phases import meets_ordinary_manifests
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import SAME, Target
 from kschedx.changes.detection import suspects
-from kschedx.changes.detection.detectors.hook_risks import risk_of_deleted_hook, risk_of_hook_order
+from kschedx.changes.detection.detectors.no_restart import risk_of_deleted_hook
+from kschedx.changes.detection.detectors.stuck import risk_of_hook_order
 from kschedx.changes.detection.facts import HookBeforeManifest, LeftHook, NeedsAbsentHook
 from kschedx.changes.detection.new_pods.waves import needed_objects
 from kschedx.changes.verdicts.origin import (
@@ -107,7 +108,7 @@ def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | N
     cycle = plan.manifests.life_cycle_of(hook.key)
     step = cycle.last_steps(None).get(hook.key)
     headline = f"a new pod of {name} would not start"
-    is_scheduled = name.kind == "CronJob"
+    is_scheduled = name in map(ObjectName.of, plan.manifests.cron_jobs)
     starts_now = target.difference != SAME and not is_scheduled
     if step and not step.creates and starts_now:
         origin = _describe(name, headline, needed, _deletion_clause(hook))
