@@ -182,3 +182,16 @@ def test_restored_items_get_their_order_whichever_comes_first(path, removed):
         )
 
     assert document == old
+
+
+def test_a_restored_init_container_runs_in_its_old_turn():
+    steps = [{"name": name, "image": f"{name}:1"} for name in ("fetch", "migrate", "warm")]
+    old = with_field(BASE, (*POD, "initContainers"), steps)
+    new = with_field(old, (*POD, "initContainers", "[migrate]", "name"), "Migrate_DB")
+    commit({"kiln.yaml": as_yaml(old)})
+    commit({"kiln.yaml": as_yaml(new)})
+
+    answer = ask("check", ".", "--no-cluster", "--base-ref", "HEAD^", "--diff")
+
+    git("apply", text=answer.out)
+    assert parsed(Path("kiln.yaml").read_text()) == old
