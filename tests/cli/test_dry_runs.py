@@ -275,6 +275,17 @@ def test_read_keys_reads_what_the_running_pods_need(answer, command, keys):
     assert not server.sent
 
 
+@pytest.mark.parametrize(("field", "verdict"), [("data", "OK"), ("binaryData", "Stuck")])
+def test_read_keys_shows_a_key_that_a_variable_cannot_use(answer, field, verdict):
+    stored = named("ConfigMap", "db", **{field: {"url": "YQ=="}})
+    reference = {"configMapKeyRef": {"name": "db", "key": "url"}}
+    changed = web(env=[{"name": "T", "valueFrom": reference}])
+
+    screen, _ = answer(apply(changed), [*cluster(), stored], ["--read-keys"])
+
+    assert screen.startswith(verdict)
+
+
 def test_read_keys_reads_nothing_if_no_pod_starts(answer):
     screen, server = answer("kubectl label deploy/web a=b", NEEDS_DB, ["--read-keys"])
 

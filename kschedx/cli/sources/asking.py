@@ -96,16 +96,23 @@ def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConn
     names = [name for name in required if name not in keys_by_name][:_MAX_OBJECTS]
     results = in_parallel(lambda name: read_keys(cluster, *name), names, MAX_PARALLEL_REQUESTS)
     immutable = set()
+    binary_keys = {}
     for name, result in zip(names, results, strict=True):
         # If the keys cannot be read, the result says whether the object may exist all the same.
         # With True, the name gets no entry, so that its keys stay unknown.
         if not isinstance(result, bool):
             keys_by_name[name] = result.names
+            binary_keys[name] = result.binary_names
             if result.is_immutable:
                 immutable.add(name)
         elif not result:
             keys_by_name[name] = None  # The object does not exist.
-    return replace(snapshot, config_data_keys=keys_by_name, immutable_objects=frozenset(immutable))
+    return replace(
+        snapshot,
+        config_data_keys=keys_by_name,
+        config_binary_keys=binary_keys,
+        immutable_objects=frozenset(immutable),
+    )
 
 
 def _with_dry_runs(

@@ -20,7 +20,7 @@ from kschedx.input.live.client import ClusterConnection, HttpResponse, NoAnswerE
 from kschedx.input.live.retries import RetryingReader
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.served_kinds import served_kinds
-from kschedx.model.snapshot.admission.requirements import data_keys_in
+from kschedx.model.snapshot.admission.requirements import binary_keys_in, data_keys_in
 from kschedx.model.snapshot.custom_resources import value_at
 
 _NO_RESPONSE: Final = 0
@@ -125,6 +125,8 @@ class ConfigKeys(Record):
 
     names: frozenset[str]
     is_immutable: bool
+    binary_names: frozenset[str]
+    """Those of `names` that are in `binaryData`."""
 
 
 def read_keys(
@@ -139,7 +141,8 @@ def read_keys(
     reply = get(cluster, path) if path else Reply(_NO_RESPONSE)
     if reply.succeeds:
         is_immutable = value_at(reply.value, "immutable") is True
-        return ConfigKeys(frozenset(data_keys_in(reply.value)), is_immutable)
+        names = frozenset(data_keys_in(reply.value))
+        return ConfigKeys(names, is_immutable, binary_keys_in(reply.value))
     return reply.status != HTTPStatus.NOT_FOUND
 
 

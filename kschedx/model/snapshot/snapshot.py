@@ -255,6 +255,8 @@ class Snapshot(Record):
 
     None means that the live cluster was asked for the object, and that it does not exist.
     """
+    config_binary_keys: Mapping[tuple[str, str, str], frozenset[str]] = field(default_factory=dict)
+    """The keys that --read-keys has found in `binaryData`, which a variable cannot use."""
     immutable_objects: frozenset[tuple[str, str, str]] = frozenset()
     """The objects in `config_data_keys` that have `immutable: true`, so they cannot gain a key."""
     may_gain_objects: frozenset[str] = frozenset()

@@ -234,8 +234,9 @@ class RequiredObjects(Record, dict=True):
         if written:
             binary_keys = written.binary_keys
         else:
-            document = self.cluster.untyped_object(wanted.kind, self.source.namespace, wanted.name)
-            binary_keys = binary_keys_in(document)
+            address = wanted.kind, self.source.namespace, wanted.name
+            read = self.cluster.config_binary_keys.get(address)
+            binary_keys = read or binary_keys_in(self.cluster.untyped_object(*address))
         if wanted.key not in binary_keys:
             return False
         settings = start_settings_of(self.source, self.cluster)
