@@ -101,8 +101,9 @@ class WriteManifests(ChangingCommand, kw_only=True):
             )
         named = replace(named, manifest=server.corrected(named.object_name, named.manifest))
         # For a kind that snapshots hold, the server itself refuses to create an object twice.
-        creates_twice = creates and server.is_known_to_exist(*named.object_name.as_tuple)
-        if creates_twice and named.type is None:
+        may_be_untracked = named.type is None or named.object_name.kind in CONFIG_KINDS
+        exists = may_be_untracked and server.is_known_to_exist(*named.object_name.as_tuple)
+        if creates and exists and named.type is None:
             raise RefusedError(
                 f"{named.object_name} exists already",
                 subject=Objection.EXISTS.of(named.object_name),
@@ -116,7 +117,8 @@ class WriteManifests(ChangingCommand, kw_only=True):
             write = request.require_accepted(self._write(named, server))
 
         role = self._note_and_get_role(named, server)
-        for message, subject in self._possible_refusals(write, server):
+        is_new = creates or not (exists or write.name in self.last_applied)
+        for message, subject in self._possible_refusals(write, server, is_new=is_new):
             request.add_doubt(message, DoubtCode.MAY_BE_REFUSED, subject=subject)
         treatments = FieldTreatments(write, server.initial, is_device_claim(named.kind))
         request.doubts.extend(treatments.doubts())
@@ -176,7 +178,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.written_configs[address] = contents_after(write, before, replaces=replaces)
 
     def _possible_refusals(
-        self, write: Write, server: ScriptServer
+        self, write: Write, server: ScriptServer, *, is_new: bool
     ) -> Iterator[tuple[str, DoubtSubject]]:
         """Yield a clause and a subject for each reason why the real server may refuse the write."""
         method = self.method
@@ -189,14 +191,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
         # A dry run on the real server cannot see the script's own edits, but it settles the rest.
         if write.dry_run.is_accepted:
             return
-        for port in sorted(_node_ports(write.after.document) - _node_ports(write.before.document)):
-            # This is only a doubt: the cluster may have another range, which cannot be read.
-            if port not in _DEFAULT_NODE_PORTS:
-                clause = f"the nodePort {port} of {write.name} is outside the usual range"
-                yield clause, Uncertainty.NODE_PORT.of(write.name, port)
-        is_new = self.kubectl_verb is Verb.CREATE or not server.is_known_to_exist(
-            *write.name.as_tuple
-        )
+        yield from describe_unusual_node_ports(write)
         if write.name.kind in CONFIG_KINDS and is_new:
             yield from describe_full_quotas(write.name, server.snapshot)
 
@@ -230,6 +225,17 @@ def describe_full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[tuple[
             if used is None or to_whole_units(used) + written >= to_whole_units(limit):
                 clause = f"ResourceQuota {quota.name} may refuse {name}: it allows {limit} {plural}"
                 yield clause, Uncertainty.QUOTA.of(name, quota.name, limit)
+
+
+def describe_unusual_node_ports(write: Write) -> Iterator[tuple[str, DoubtSubject]]:
+    """Yield a clause and a subject for each new node port outside the default range.
+
+    That is only a doubt: the cluster may have another range, which cannot be read.
+    """
+    for port in sorted(_node_ports(write.after.document) - _node_ports(write.before.document)):
+        if port not in _DEFAULT_NODE_PORTS:
+            clause = f"the nodePort {port} of {write.name} is outside the usual range"
+            yield clause, Uncertainty.NODE_PORT.of(write.name, port)
 
 
 def _node_ports(document: Value | None) -> set[int]:

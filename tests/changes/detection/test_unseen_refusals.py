@@ -1,5 +1,7 @@
 """A manifest that the real API server or Helm is likely to refuse is never OK."""
 
+import json
+
 import pytest
 
 from tests.advice.cards import manifest_of, output_of
@@ -96,3 +98,51 @@ def test_helm_does_not_adopt_an_object_of_another_owner(releases, is_ok):
     text = screen(("check", "change.json"), manifests, *stored)
 
     assert ("Helm may refuse Deployment default/api" in text) is not is_ok
+
+
+@commands
+@pytest.mark.parametrize(
+    ("used", "exists", "is_ok"), [("1", False, False), ("0", False, True), ("1", True, True)]
+)
+def test_a_new_config_map_needs_room_in_a_quota(command, used, exists, is_ok):
+    hard = {"hard": {"configmaps": "1"}}
+    status = hard | {"used": {"configmaps": used}}
+    quota = named("v1", "ResourceQuota", "all") | {"spec": hard, "status": status}
+    manifest = named("v1", "ConfigMap", "a") | {"data": {"a": "b"}}
+
+    text = screen(command, [manifest], quota, *([named("v1", "ConfigMap", "a")] * exists))
+
+    assert text.startswith("OK") is is_ok
+    assert ("ResourceQuota all may refuse" in text) is not is_ok
+
+
+@commands
+@pytest.mark.parametrize(("port", "is_ok"), [(8080, False), (30080, True)])
+def test_a_new_node_port_must_be_in_the_usual_range(command, port, is_ok):
+    spec = {"type": "NodePort", "ports": [{"port": 80, "nodePort": port}]}
+
+    text = screen(command, [named("v1", "Service", "a") | {"spec": spec}])
+
+    assert text.startswith("OK") is is_ok
+
+
+@pytest.mark.parametrize("is_stored", [True, False])
+@pytest.mark.parametrize(
+    ("cpu", "types", "is_ok"),
+    [("8", ["a"], True), ("16", ["a", "b"], True), ("4", ["a"], False), ("8", ["b"], False)],
+)
+def test_check_passes_a_node_pool_only_if_it_allows_as_much(tmp_path, is_stored, cpu, types, is_ok):
+    def pool(cpu, types):
+        requirement = {"key": "node.kubernetes.io/instance-type", "operator": "In", "values": types}
+        spec = {"limits": {"cpu": cpu}, "template": {"spec": {"requirements": [requirement]}}}
+        head = {"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": {"name": "a"}}
+        return head | {"spec": spec}
+
+    old = pool("8", ["a"])
+    (tmp_path / "base.json").write_text(json.dumps(old))
+    base = () if is_stored else ("--base", str(tmp_path / "base.json"))
+
+    command = "check", "change.json", "--allow-empty", *base
+    text = screen(command, [pool(cpu, types)], *([old] * is_stored))
+
+    assert text.startswith("OK") is is_ok

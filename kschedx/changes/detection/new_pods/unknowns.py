@@ -17,7 +17,9 @@ from kschedx.changes.deploy.accounting import FieldTreatments, deletion_doubts, 
 from kschedx.changes.deploy.kind_roles import KindRole, may_intercept_pod_requests
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
+from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
 from kschedx.changes.deploy.target import CHANGED, Target
+from kschedx.changes.deploy.write_manifests import describe_full_quotas, describe_unusual_node_ports
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.new_pods.additions import workloads_under_new_policies
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
@@ -25,17 +27,26 @@ from kschedx.changes.detection.new_pods.pending import NewPods
 from kschedx.changes.detection.refusals.adoption import adoption_doubts
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.startup.required_objects import required_by_ready_pods
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.status.missing_facts import MissingFact, missing_fact
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.admission.requirements import requirements_of
+from kschedx.model.snapshot.admission.requirements import (
+    CONFIG_KINDS,
+    RequiredObject,
+    requirements_of,
+)
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.replay.apiserver.write import Write
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.merging.differences import differences
+from kschedx.replay.apiserver.objects.version import Version
+from kschedx.replay.apiserver.write import Stored, Write, schema_in
 
 if TYPE_CHECKING:
     from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
@@ -112,6 +123,53 @@ def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
         origin = RiskOrigin(without_api_group(doubt.objects[0]), doubt.message, about="effect")
         yield replace(doubt, is_about_outcome=False).with_origin(origin)
     yield from adoption_doubts(plan)
+    for write in plan.sync.writes.values():
+        if not write.validation.problems:
+            yield from _doubts_about_accepted_write(write, plan)
+
+
+def _doubts_about_accepted_write(write: Write, plan: ApplyPlan) -> Iterator[Doubt]:
+    """Yield the doubts that a script's command has too: on node ports, quotas and NodePools."""
+    cluster = plan.before
+    name = without_api_group(write.name)
+    if not write.dry_run.is_accepted:
+        refusals = list(describe_unusual_node_ports(write))
+        if _may_create_config(write, cluster):
+            refusals += describe_full_quotas(name, cluster)
+        for clause, _ in refusals[:1]:
+            origin = RiskOrigin(name, f"the API server may refuse {name}", clause, about="limits")
+            yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
+    if isinstance(write.after.typed_object, NodePool) and _may_lose_nodes(write, plan):
+        why = "Karpenter may replace its nodes or add fewer, which is not simulated"
+        origin = not_checked_origin(name, why, "effect")
+        yield Doubt.of(origin, DoubtCode.CUSTOM_RESOURCE, is_about_outcome=False)
+
+
+def _may_lose_nodes(write: Write, plan: ApplyPlan) -> bool:
+    """Return whether a write changes an existing NodePool, other than by allowing more nodes."""
+    if plan.base and write.last_applied is not None:
+        # The two manifests also show the fields that snapshots lack.
+        manifest = plan.manifests.documents[write.name.as_tuple].value
+        old, new = ({"spec": value.get("spec")} for value in (write.last_applied, manifest))
+        changes = differences(old, new, schema_in(manifest))
+        before = write.before.typed_object or plan.base.all_objects.get(NodePool, write.name.name)
+        edit = Stored(Version(before), write.after, compute_changes=lambda: changes)
+        return bool(changes) and not only_widens_node_pool(edit)
+    is_changed = write.before.typed_object is not None and write.changes_spec
+    return is_changed and not only_widens_node_pool(write)
+
+
+def _may_create_config(write: Write, cluster: Snapshot) -> bool:
+    """Return whether a write is of a ConfigMap or Secret that a real cluster may still lack."""
+    kind, namespace, name = write.name.as_tuple
+    if kind not in CONFIG_KINDS or cluster.invented_node_count:
+        return False
+    if write.before.document or write.last_applied is not None:
+        return False
+    # Most namespaces have no full quota, so the pods are searched only if there is one.
+    return any(describe_full_quotas(write.name, cluster)) and (
+        RequiredObject(kind, name) not in required_by_ready_pods(cluster, namespace)
+    )
 
 
 def _is_binding_without_pods(write: Write, plan: ApplyPlan) -> bool:
