@@ -7,9 +7,9 @@ import pytest
 from tests.input.repository.trees import (
     URL,
     application,
-    as_yaml,
     chart,
     check,
+    claim,
     commit,
     deployment,
     flux_kustomization,
@@ -22,20 +22,6 @@ from tests.input.repository.trees import (
 pytestmark = needs_programs
 OPTIONS = "argocd.argoproj.io/sync-options"
 OF_HELM, OF_ARGO_CD = "helm.sh/resource-policy=keep", f"{OPTIONS}=Prune=false"
-
-
-def claim(annotation="", **more):
-    key, _, value = annotation.partition("=")
-    metadata = {"name": "data", "namespace": "prod", "annotations": {key: value} if key else {}}
-    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-    return as_yaml(
-        {
-            "apiVersion": "v1",
-            "kind": "PersistentVolumeClaim",
-            "metadata": metadata,
-            "spec": spec | more,
-        }
-    )
 
 
 def argo_cd(*options, prune=True):

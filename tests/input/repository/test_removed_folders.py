@@ -8,11 +8,11 @@ import pytest
 from kschedx.input.repository.charts import chart_folders
 from kschedx.input.repository.roots import manifest_paths
 from kschedx.input.repository.tree import MAX_FILES, ListedTree, TreeEntry
-from tests.input.repository.test_kept_claims import claim
 from tests.input.repository.trees import (
     FINE,
     chart,
     check,
+    claim,
     commit,
     deployment,
     needs_programs,

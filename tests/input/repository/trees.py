@@ -69,6 +69,20 @@ def deployment(name="web", memory="64Mi", **more):
     return as_yaml(json.loads(text.removeprefix("---")))
 
 
+def claim(annotation="", **more):
+    key, _, value = annotation.partition("=")
+    metadata = {"name": "data", "namespace": "prod", "annotations": {key: value} if key else {}}
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    return as_yaml(
+        {
+            "apiVersion": "v1",
+            "kind": "PersistentVolumeClaim",
+            "metadata": metadata,
+            "spec": spec | more,
+        }
+    )
+
+
 def resource(api_version, kind, name, namespace="flux-system", **fields):
     metadata = {"name": name, "namespace": namespace}
     return "---\n" + as_yaml(

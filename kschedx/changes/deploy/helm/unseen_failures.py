@@ -56,11 +56,8 @@ def unused_claim_doubts(content: RevisionContent, cluster: Snapshot) -> Iterator
 
     `cluster` has the revision's objects.
     """
-    # Hooks are not among these objects. A CronJob's pods come too late.
-    manifests = [
-        named.manifest for name, named in content.objects.items() if name.kind != "CronJob"
-    ]
-    used = set(_claim_names_in(manifests))
+    # Hooks are not among these objects.
+    used = set(_claim_names_in([named.manifest for named in content.objects.values()]))
     for name, named in content.objects.items():
         claim = stored_object(named, name, cluster)
         if not isinstance(claim, PersistentVolumeClaim) or claim.spec.volume_name:
@@ -78,7 +75,8 @@ def _claim_names_in(value: object) -> Iterator[str]:
     if isinstance(value, Mapping):
         if isinstance(name := value.get("claimName"), str):
             yield name
-        value = list(value.values())
+        # The pods of a template for later Jobs come only after the wait.
+        value = [child for key, child in value.items() if key != "jobTemplate"]
     if isinstance(value, list):
         for item in value:
             yield from _claim_names_in(item)
