@@ -26,7 +26,7 @@ def cluster(tmp_path):
     [
         ({}, "ok"),
         (STORED, "ok"),
-        ({"resourceVersion": "21"}, "ok"),
+        ({"resourceVersion": "21"}, "not-checked"),
         ({"resourceVersion": ""}, "ok"),
         ({"resourceVersion": "9"}, "refused"),
         ({"uid": "other"}, "refused"),

@@ -137,8 +137,8 @@ def test_suffix_in_capitals_is_no_way_past_the_base():
 
     found = report(".", "--base-ref=HEAD", "--prune", "--no-cluster")
 
-    assert [each["name"] for each in found["deleted"]] == ["old"]
-    assert [each["name"] for each in found["notChecked"]] == ["gone/web.YML"]
+    assert [each["name"] for each in found["deleted"]] == ["old", "web"]
+    assert found["notChecked"] == []
 
 
 @needs_git
