@@ -6,6 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from kschedx.cli.agents.mcp_tools import Tools
+from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
+from kschedx.cli.sources.rereading import Rereader
 from tests.changes.detection.manifests import saved
 from tests.questions import ask
 from tests.unread.changes import CHANGES
@@ -59,7 +62,13 @@ def test_a_snapshot_and_a_baseline_do_not_replace_each_other():
 
 @pytest.mark.parametrize(
     "question",
-    ["why", "simulate-drain node-1 -o html", "check new.json", "check new.json -o markdown"],
+    [
+        "why",
+        "simulate-drain node-1 -o html",
+        "check new.json",
+        "check new.json -o markdown",
+        "check new.json -o github",
+    ],
 )
 def test_an_answer_says_when_its_snapshot_was_saved(question):
     ask(*SNAPSHOT, "shop.json")
@@ -71,3 +80,21 @@ def test_an_answer_says_when_its_snapshot_was_saved(question):
 
 def test_a_bundled_example_has_no_date():
     assert "saved on" not in ask("why", "-f", "example:shop").out
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda tools: tools.pending(),
+        lambda tools: tools.drain(["node-1"]),
+        lambda tools: tools.try_("kubectl cordon node-1"),
+        lambda tools: tools.check(Path("new.json").read_text()),
+    ],
+)
+def test_an_agent_is_told_when_its_snapshot_was_saved(call):
+    ask(*SNAPSHOT, "shop.json")
+    reader = Rereader(Sources(filenames=["shop.json"]), Display(quiet=True), AutoscalerOptions())
+
+    answer = json.loads(call(Tools(reader, None)))
+
+    assert answer["cluster"] == "shop.json, saved on 2026-12-20 at 10:00 UTC"

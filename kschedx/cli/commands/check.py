@@ -468,9 +468,8 @@ def _render_for_ci(
         case CheckFormat.GITHUB:
             from kschedx.output.render.github import render_github
 
-            return render_github(
-                printable_report(_with_repository_paths(report)), what_if, setting_changes
-            )
+            report = printable_report(_with_repository_paths(report))
+            return render_github(report, what_if, setting_changes, printable_report(source))
         case CheckFormat.MARKDOWN:
             from kschedx.output.render.markdown import render_markdown
 

@@ -25,15 +25,18 @@ def render_github(
     report: CheckReport,
     what_if: AssumedCluster | None = None,
     setting_changes: Sequence[SettingChange] = (),
+    source: str = "",
 ) -> str:
     """Render one workflow command for each finding, then a summary as plain log lines.
 
     `what_if` has the changes of the cluster that the report assumes; None for the real cluster.
+    `source` names the input that the cluster was read from, such as "context prod".
     """
     marks = () if what_if is None else (what_if.message,)
     # A reviewer rarely opens the log, so what the change does to its own check is annotated too.
     notices = (f"::notice title=settings::{_escape_data(each.note)}" for each in setting_changes)
-    return "".join(f"{line}\n" for line in (*notices, *_lines(report, marks)))
+    footer = (f"Read from {source}.",) if source else ()
+    return "".join(f"{line}\n" for line in (*notices, *_lines(report, marks), *footer))
 
 
 def _lines(report: CheckReport, marks: Sequence[str]) -> Iterator[str]:
