@@ -1,4 +1,4 @@
-"""GET requests to an API server, which are repeated if they fail for a passing reason.
+"""Reads and dry runs on an API server, which are repeated if they fail for a passing reason.
 
 Such a reason is a busy server (429), one that fails (5xx), a lost connection, a timeout, or a reply
 that is not what was asked for, such as half an answer or the status page of a gateway.
@@ -16,6 +16,7 @@ from typing import Any, Final, Protocol, TypeVar
 import msgspec
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.input.live.client import HttpResponse, NoAnswerError
 
 MAX_PAGE_BYTES: Final = 2**30
@@ -30,7 +31,7 @@ MAX_FIRST_TRIES: Final = 3
 Such a server may not exist.
 """
 MAX_CUSTOM_TRIES: Final = 3
-"""Maximum number of attempts to read events, a kind of custom resource or a single object.
+"""Maximum number of attempts to read events, a custom kind or a single object, or for a dry run.
 
 It is a separate limit because a broken conversion webhook can make every attempt fail.
 """
@@ -50,6 +51,15 @@ _REASON_BY_STATUS: Final[Mapping[int, str]] = {
     HTTPStatus.NOT_FOUND: NOT_SERVED,
     HTTPStatus.NOT_ACCEPTABLE: "not served in this form",
 }
+_JUDGED_DRY_RUN: Final = lazy_compile(
+    r"admission webhook |failed calling webhook |conversion webhook for |AdmissionPolicy "
+    r"|policy '[^']*' with binding |failed to create typed "
+)
+"""Pattern for the server's message if a dry run has a 429 or a 5xx that is an answer all the same.
+
+A webhook chooses its own status. The server sends a 500 if a webhook is down, and for a wrong field
+in a server-side apply.
+"""
 
 T = TypeVar("T")
 
@@ -80,8 +90,25 @@ class _Status(msgspec.Struct):
     message: Any = None
 
 
+def _is_temporary(answer: HttpResponse) -> bool:
+    is_late_or_busy = answer.status in (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
+    return is_late_or_busy or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR
+
+
+def _is_unjudged_dry_run(answer: HttpResponse) -> bool:
+    return _is_temporary(answer) and not _JUDGED_DRY_RUN.search(_message_of(answer))
+
+
+def _message_of(answer: HttpResponse) -> str:
+    """Return the message of the Status in a response; empty if it has none."""
+    try:
+        return str(msgspec.json.decode(answer.body, type=_Status).message or "")
+    except (msgspec.DecodeError, RecursionError):
+        return ""
+
+
 class RetryingReader:
-    """Sends GET requests to one server, and repeats those that fail for a passing reason."""
+    """Sends reads and dry runs to one server, and repeats those that fail for a passing reason."""
 
     def __init__(self, transport: Transport, sleep: Callable[[float], None] = time.sleep) -> None:
         self._transport = transport
@@ -110,7 +137,7 @@ class RetryingReader:
                 raise ExpiredError
             raise BadRequestError("api-failed", self._describe_status(path, answer))
 
-        return self._send(path, decode_success, tries, accept)
+        return self._send(path, self._get_request(path, accept), decode_success, tries)
 
     def get_object(self, path: str, accept: str = "") -> HttpResponse:
         """Return the whole response for one object, or a lasting refusal such as 403 or 404.
@@ -118,19 +145,55 @@ class RetryingReader:
         Raises KschedxError if every attempt fails for a passing reason.
         """
         read = partial(_read_object, shown=self._transport.display_name)
-        return self._send(path, read, MAX_CUSTOM_TRIES, accept)
+        return self._send(path, self._get_request(path, accept), read, MAX_CUSTOM_TRIES)
 
-    def _send(self, path: str, decode: Callable[[HttpResponse], T], tries: int, accept: str) -> T:
-        """Repeat a request until its status is a lasting one, and `decode` accepts the response."""
+    def dry_run(self, path: str, request: Callable[[], HttpResponse]) -> HttpResponse:
+        """Repeat the dry run `request` until the server has judged it, and return the response.
+
+        Raises KschedxError if every attempt fails for a passing reason.
+        """
+
+        def send() -> HttpResponse:
+            answer = request()
+            body = read_whole_body(answer, self._transport.display_name)
+            answer = HttpResponse(answer.status, answer.headers, body)
+            if _is_unjudged_dry_run(answer):
+                # The error must not quote the message, which may repeat a secret of the request.
+                return HttpResponse(answer.status, answer.headers, b"")
+            return answer
+
+        def read(answer: HttpResponse) -> HttpResponse:
+            if answer.status in (HTTPStatus.OK, HTTPStatus.CREATED):
+                msgspec.json.decode(answer.body, type=dict)  # raises for the page of a gateway
+            return answer
+
+        subject = f"the dry run for {path}"
+        return self._send(subject, send, read, MAX_CUSTOM_TRIES, _is_unjudged_dry_run)
+
+    def _get_request(self, path: str, accept: str) -> Callable[[], HttpResponse]:
+        return partial(self._transport.get, path, **({"accept": accept} if accept else {}))
+
+    def _send(
+        self,
+        path: str,
+        request: Callable[[], HttpResponse],
+        decode: Callable[[HttpResponse], T],
+        tries: int,
+        may_pass: Callable[[HttpResponse], bool] = _is_temporary,
+    ) -> T:
+        """Repeat a request until its response is a lasting one, which `decode` accepts.
+
+        `path` names the request in errors.
+        """
         shown = self._transport.display_name
         timeouts = 0
         foreign_replies = 0
         for attempt in range(1, tries + 1):
             try:
                 sent = time.monotonic()
-                answer = self._transport.get(path, **({"accept": accept} if accept else {}))
+                answer = request()
                 self._fastest_round_trip = min(self._fastest_round_trip, time.monotonic() - sent)
-                if not _is_temporary(answer.status):
+                if not may_pass(answer):
                     return decode(answer)
             except NoAnswerError as error:
                 timeouts += error.timed_out
@@ -159,11 +222,7 @@ class RetryingReader:
         raise AssertionError("the last try returns or raises")
 
     def _describe_status(self, path: str, answer: HttpResponse) -> str:
-        try:
-            message = msgspec.json.decode(answer.body, type=_Status).message
-        except (msgspec.DecodeError, RecursionError):
-            message = ""
-        words = [str(answer.status), *str(message or "").split()]
+        words = [str(answer.status), *_message_of(answer).split()]
         text = " ".join(words)[:_MAX_STATUS_LENGTH].rstrip()
         return f"{self._transport.display_name}: {path.partition('?')[0]} returned {text}"
 
@@ -192,11 +251,6 @@ def read_whole_body(answer: HttpResponse, shown: str) -> bytes:
             raise KschedxError("api-unusable", f"{shown}: the API server sent a page of over 1 GiB")
         blocks.append(block)
     return b"".join(blocks)
-
-
-def _is_temporary(status: int) -> bool:
-    is_late_or_busy = status in (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
-    return is_late_or_busy or status >= HTTPStatus.INTERNAL_SERVER_ERROR
 
 
 def header(headers: Mapping[str, str], lowercase_name: str) -> str:

@@ -1,13 +1,13 @@
 """Requests about single objects of any kind, for --dry-run=server and --read-keys.
 
 With --dry-run=server, kschedx sends a manifest to the API server as a dry run, to learn whether it
-would be admitted. With --read-keys, it looks up which keys a Secret or a ConfigMap has. A refusal,
-or the timeout of a dry run, is not raised, but returned as a `Reply`; status 0 means that there was
-no usable response.
+would be admitted. With --read-keys, it looks up which keys a Secret or a ConfigMap has. A refusal
+is not raised, but returned as a `Reply`; status 0 means that there was no usable response.
 """
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
+from functools import partial
 from http import HTTPStatus
 from typing import Any, Final, Literal
 from urllib.parse import quote
@@ -16,7 +16,7 @@ import msgspec
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
-from kschedx.input.live.client import ClusterConnection, HttpResponse, NoAnswerError
+from kschedx.input.live.client import ClusterConnection, HttpResponse
 from kschedx.input.live.retries import RetryingReader
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.served_kinds import served_kinds
@@ -101,7 +101,7 @@ def _is_served_locally(
 
 def get(cluster: ClusterConnection, path: str) -> Reply:
     """Read one object. Raises KschedxError if the server keeps failing, or refuses the login."""
-    return _send_request(lambda: RetryingReader(cluster).get_object(path))
+    return _as_reply(RetryingReader(cluster).get_object(path))
 
 
 def send_dry_run(
@@ -111,13 +111,14 @@ def send_dry_run(
     body: tuple[str, Any],
     query: Mapping[str, str],
 ) -> Reply:
-    """Send a write request as a dry run. Raises KschedxError if the login is refused.
+    """Send a write request as a dry run. Raises KschedxError as `get` does.
 
     `body` is the content type, and the value to encode as JSON.
     """
     content_type, value = body
     content = content_type, msgspec.json.encode(value)
-    return _send_request(lambda: cluster.dry_run(method, path, content, query))
+    request = partial(cluster.dry_run, method, path, content, query)
+    return _as_reply(RetryingReader(cluster).dry_run(path, request))
 
 
 class ConfigKeys(Record):
@@ -146,14 +147,9 @@ def read_keys(
     return reply.status != HTTPStatus.NOT_FOUND
 
 
-def _send_request(request: Callable[[], HttpResponse]) -> Reply:
-    """Send a request, and turn its response or its timeout into a Reply."""
-    try:
-        response = request()
-        body = b"".join((response.body, *response.remaining_chunks))
-    except NoAnswerError as error:
-        why = "it did not answer in time" if error.timed_out else "it did not answer"
-        return Reply(_NO_RESPONSE, why)
+def _as_reply(response: HttpResponse) -> Reply:
+    """Turn a response that was read to its end into a Reply."""
+    body = response.body
     try:
         value = msgspec.json.decode(body)
     except (msgspec.DecodeError, RecursionError):
