@@ -44,6 +44,7 @@ from kschedx.changes.deploy.helm.revisions import (
     RevisionContent,
     stored_object,
 )
+from kschedx.changes.deploy.helm.unseen_failures import record_doubts, unused_claim_doubts
 from kschedx.changes.deploy.helm.upgrade import Upgrade
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.request import Request
@@ -310,6 +311,7 @@ class _Action(Record, dict=True):
             doubts.append(
                 _snapshot_doubt(_UNSEEN_REFUSALS_DOUBT, subject=Uncertainty.HELM_REFUSALS.of())
             )
+        doubts += record_doubts(self.release, number, new.content, renderer.chart, server.snapshot)
         notes = [_DROPPED_VALUES_NOTE] if renderer.forgets_values(base) else []
         yield self.report(doubts=doubts, notes=notes)
         return replace(new, server_side=self._is_server_side(base))
@@ -499,6 +501,8 @@ class _Action(Record, dict=True):
     def _wait_for(self, content: RevisionContent) -> Parts:
         """Wait for the rollouts of a revision's workloads, as --wait does."""
         snapshot = self.progress.server().snapshot
+        if doubts := list(unused_claim_doubts(content, snapshot)):
+            yield self.report(doubts=doubts)
         workloads = []
         for name, named in content.objects.items():
             item = stored_object(named, name, snapshot)
