@@ -21,6 +21,7 @@ from kschedx.input.files.unrendered import KUSTOMIZATION
 from kschedx.input.repository.builds import Name, as_json
 from kschedx.input.repository.charts import Chart, local_chart, unpack_chart
 from kschedx.input.repository.downloads import Downloads
+from kschedx.input.repository.helm_failures import require_helm_read
 from kschedx.input.repository.kustomize import kustomization_in
 from kschedx.input.repository.kustomize_collector import KustomizeCollector
 from kschedx.input.repository.masking import safe_message
@@ -41,7 +42,10 @@ _EMPTY_CHART: Final = {"Chart.yaml": b"{apiVersion: v2, name: objects, version: 
 
 
 class Workstation:
-    """The user's files and programs. Methods raise NotRenderedError for what cannot be read."""
+    """The user's files and programs. Methods raise NotRenderedError for what cannot be read.
+
+    They raise KschedxError if helm fails to read the cluster for a passing reason.
+    """
 
     def __init__(self, *, may_download: bool = False) -> None:
         self.downloads = Downloads(allowed=may_download)
@@ -111,6 +115,7 @@ class Workstation:
             try:
                 run(command, folder, environment_of_user())
             except ProgramError as error:
+                require_helm_read("helm template", str(error))
                 return str(error)
         return ""
 
@@ -125,6 +130,7 @@ class Workstation:
         try:
             return run((find_program("helm"), *arguments), Path.cwd(), environment_of_user())
         except ProgramError as error:
+            require_helm_read(f"helm {arguments[0]}", str(error))
             raise OutOfReachError(safe_message(f"helm {arguments[0]}", str(error), ())) from None
 
     def chart(self, reference: str, options: Sequence[str]) -> Chart:
