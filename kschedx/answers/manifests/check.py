@@ -30,7 +30,10 @@ from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.manifests.planning import notes_on_unseen_deletions, plan_apply
-from kschedx.changes.deploy.manifests.removals import find_unknown_removals
+from kschedx.changes.deploy.manifests.removals import (
+    find_unknown_removals,
+    notes_on_removed_workloads,
+)
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.operated.pod_sets import custom_resources_in
 from kschedx.changes.deploy.target import CHANGED, NEW, Target
@@ -125,6 +128,7 @@ def check_cluster(  # noqa: PLR0913
         *setup.scheduler.doubts,
         *plan.notes_on_limits(failing),
         *notes_on_unseen_deletions(change, snapshot),
+        *notes_on_removed_workloads(plan, change),
         *dry_run_notes(list(plan.sync.writes.values()), snapshot, deletes=bool(plan.pruned)),
         *notes_on_additions(additions),
     )

@@ -49,6 +49,16 @@ def test_removing_a_folder_deletes_its_claim(layout):
     assert [verdict("--prune"), verdict(), verdict("--no-prune")] == ["unsafe", "not-checked", "ok"]
 
 
+@pytest.mark.parametrize(("options", "is_named"), [((), True), (("--no-prune",), False)])
+def test_a_removed_workload_is_named_if_the_tool_may_prune(options, is_named):
+    commit(FINE | {"plain/web.yaml": deployment()})
+    Path("plain/web.yaml").unlink()
+
+    text = " ".join(check(*CHANGE, *options).out.split())
+
+    assert ("deletes Deployment prod/web if your tool prunes" in text) is is_named
+
+
 def test_removing_a_chart_deletes_its_claim_only_with_prune():
     commit(chart("db", **{"templates/claim.yaml": claim()}) | FINE)
     shutil.rmtree("db")

@@ -16,6 +16,7 @@ from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.target import Target
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.rows.row import Label, Row
 
 
@@ -65,6 +66,27 @@ def find_unknown_removals(keeping: ApplyPlan, change: ManifestChange) -> Unknown
         rows.append(_row_on_fields(may_lose_fields, change))
     rows.extend(_rows_on_deletions(may_be_deleted, keeping, change))
     return UnknownRemovals(removing, rows) if rows else None
+
+
+def notes_on_removed_workloads(keeping: ApplyPlan, change: ManifestChange) -> Iterator[str]:
+    """Yield a note on the workloads that only the base has, if the tool may or may not delete them.
+
+    `keeping` is the plan that assumes they all stay.
+    """
+    if change.base is None or change.prune is not None:
+        return
+    workloads = (item for item in change.base.items if isinstance(item, APPLIED_WORKLOADS))
+    left_out = {
+        name
+        for name in map(ObjectName.of, workloads)
+        if name.as_tuple not in change.manifests.documents
+    }
+    left_out.difference_update(map(ObjectName.of, keeping.pruned))
+    if not left_out:
+        return
+    removing = plan_apply(change, keeping.before, keeping.sync.release, assume_removal=True)
+    if names := sorted(left_out.intersection(map(ObjectName.of, removing.pruned))):
+        yield f"the change deletes {join_names(list(map(str, names)))} if your tool prunes"
 
 
 def _row_on_fields(workloads: Sequence[str], change: ManifestChange) -> Row:
