@@ -8,6 +8,7 @@ kschedx simulates scheduling, but not the application. So the answer on a change
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_all, join_few_names
@@ -104,7 +105,8 @@ def _clauses(assumptions: Sequence[Assumption]) -> Iterator[str]:
     """Yield a clause on the new images and clauses on the changed objects, if there are any."""
     images = list(dict.fromkeys(image for assumption in assumptions for image in assumption.images))
     if len(images) == 1:
-        name_and_tag = images[0].rpartition("/")[2].partition("@")[0]  # no registry, no digest
+        image = hide_in_addresses(images[0])
+        name_and_tag = image.rpartition("/")[2].partition("@")[0]  # no registry, no digest
         yield f"image {name_and_tag} exists and starts"
     elif images:
         yield f"{len(images)} new images exist and start"

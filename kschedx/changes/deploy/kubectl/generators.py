@@ -10,6 +10,7 @@ Upstream: kubectl pkg/cmd/create (v0.35.4).
 from collections.abc import Callable, Mapping
 from typing import Final
 
+from kschedx.base.addresses import HIDDEN, hide_in_addresses
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl.edits import amounts_in
@@ -176,7 +177,8 @@ def _deployment(call: KubectlCall, name: str) -> Value:
 
 def _container_name(image: str) -> str:
     """Return the name that kubectl gives a container: its image without registry, path and tag."""
-    name = image.rpartition("/")[2].partition("@")[0].partition(":")[0]
+    without_credentials = hide_in_addresses(image).removeprefix(f"{HIDDEN}@")
+    name = without_credentials.rpartition("/")[2].partition("@")[0].partition(":")[0]
     return name.replace("_", "-").replace(".", "-")
 
 

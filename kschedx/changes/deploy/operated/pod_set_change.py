@@ -13,6 +13,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.record import replace
 from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
@@ -281,7 +282,7 @@ def _resource_amounts(container: JsonObject) -> dict[tuple[str, str], int]:
 def _with_selected_image(container: JsonObject, old: PodSet | None, new: PodSet) -> JsonObject:
     """Return the main container with the image that the resource's image or version selects."""
     image = container.get("image", "")
-    without_digest = image.partition("@")[0]
+    without_digest = hide_in_addresses(image).partition("@")[0]
     path, slash, name_and_tag = without_digest.rpartition("/")
     name, _, tag = name_and_tag.partition(":")
     if new.image and (old is None or old.image != new.image):

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.model.api.pod import PodSpec
 from kschedx.model.ecosystem.pod_replacement import PodReplacement
@@ -30,7 +31,7 @@ def image_version(image: str, default: str = "") -> tuple[int, ...]:
     If the tag has none, as in a redacted snapshot, the version is read from `default`. The result
     is empty if neither has a version.
     """
-    without_digest = image.partition("@")[0]
+    without_digest = hide_in_addresses(image).partition("@")[0]
     match = _VERSION_TAG.search(without_digest) or _VERSION_TAG.search(f":{default}")
     return tuple(map(int, match[1].split("."))) if match else ()
 
