@@ -93,6 +93,9 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                 subject=Uncertainty.DELETED_OBJECTS.of(kind.name),
             )
         request.deleted_untracked_names.append(ObjectName(kind_name, namespace, name))
+        in_namespace = self._with_namespace(named, server)
+        deletion = Deleted(NO_VERSION, requested_object=in_namespace)
+        request.untracked_deletions.append(deletion)
         if role is KindRole.REFERRED_TO:  # pods refer to the object, as to a Secret
             deleted = [address]
             # Without a name, as with --all, the objects that earlier commands have written go too.
@@ -100,9 +103,7 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                 written = server.snapshot.written_configs
                 deleted.extend(other for other in written if other[:2] == (kind_name, namespace))
             request.written_configs.update(dict.fromkeys(deleted, ConfigContents(exists=False)))
-            request.config_deletions.append(
-                Deleted(NO_VERSION, requested_object=self._with_namespace(named, server))
-            )
+            request.config_deletions.append(deletion)
         elif role is KindRole.DEFINES_KIND:
             # A CustomResourceDefinition is named PLURAL.GROUP, which also names its kind.
             request.deleted_owners.append(DeletedOwner(named.name))
@@ -117,7 +118,6 @@ class DeleteObjects(ChangingCommand, kw_only=True):
             )
             if not self.orphans_dependents:
                 request.deleted_owners.append(DeletedOwner(kind_with_group, namespace, name))
-            in_namespace = self._with_namespace(named, server)
             known = server.known.version_of_untyped(in_namespace.object_name)
             if not known.document and named.manifest:
                 known = Version(None, dict(named.manifest), Knowledge.MANIFEST_ONLY)

@@ -87,6 +87,8 @@ class Request(Record):
     """The accepted writes and deletions of objects that the simulation tracks."""
     untracked_writes: list[Write] = field(default_factory=list)
     """The accepted writes of objects that the simulation does not track."""
+    untracked_deletions: list[Write] = field(default_factory=list)
+    """The deletions of objects that the simulation does not track."""
     config_deletions: list[Write] = field(default_factory=list)
     """The deletions of untracked objects that pods refer to, such as ConfigMaps and Secrets."""
     deleted_untracked_names: list[ObjectName] = field(default_factory=list)

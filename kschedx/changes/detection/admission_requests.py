@@ -8,6 +8,7 @@ a pod. What a request shares with the running workload is taken to be admitted a
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.record import Record, replace
 from kschedx.base.words import kind_spellings
 from kschedx.input.redact.pseudonyms import split_image
@@ -24,7 +25,7 @@ from kschedx.replay.apiserver.merging.differences import FieldChange, difference
 from kschedx.replay.apiserver.objects.documents import containers_in, metadata_of
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import Knowledge, Version
-from kschedx.replay.apiserver.write import Deleted, Write, schema_in
+from kschedx.replay.apiserver.write import Deleted, Write, manifests_in, schema_in
 
 _SECURITY_FIELDS: Final = frozenset(
     {"hostIPC", "hostNetwork", "hostPID", "hostPath", "hostPort", "hostUsers", "securityContext"}
@@ -55,7 +56,8 @@ class SeenRequest(Record):
     def is_new(self) -> bool:
         """Whether no earlier version of the written object is known."""
         write = self.write
-        is_compared = write.is_fully_compared or self.is_unread
+        is_edit_by_name = self.is_unread and not manifests_in([write])
+        is_compared = write.is_fully_compared or is_edit_by_name
         return write.before.typed_object is None and not is_compared
 
     @property
@@ -159,10 +161,13 @@ class _Created(NamedTuple):
     root: Steps
 
 
-def requests_of(write: Write, cluster: Snapshot, *, is_scale: bool) -> Iterator[SeenRequest]:
+def requests_of(
+    write: Write, cluster: Snapshot, *, is_scale: bool, is_creation: bool
+) -> Iterator[SeenRequest]:
     """Yield the request that a write sends, and the creations by controllers that follow it.
 
     `is_scale` says whether it goes to the subresource scale, as with `kubectl scale`.
+    `is_creation` says whether it cannot be an update, as with `kubectl create`.
     """
     named = write.requested_object or RequestedObject.of(write.item)
     name = write.name
@@ -188,7 +193,7 @@ def requests_of(write: Write, cluster: Snapshot, *, is_scale: bool) -> Iterator[
     if own.is_new:
         yield replace(own, request=request._replace(operation="CREATE"))
     # An object of a kind that snapshots do not hold may or may not exist.
-    if not own.is_new or new is None:
+    if not own.is_new or (new is None and not is_creation):
         yield own
     if not isinstance(new, PodOwner):
         return
@@ -279,6 +284,6 @@ def _is_latest(image: str) -> bool:
 
 def _registry_of(image: str) -> str:
     """Return an image's registry. As in Docker, its first part must look like a host."""
-    first, slash, _ = image.partition("/")
+    first, slash, _ = hide_in_addresses(image).partition("/")
     is_host = slash and ("." in first or ":" in first or first == "localhost")
     return first if is_host else _DEFAULT_REGISTRY

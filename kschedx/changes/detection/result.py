@@ -196,10 +196,17 @@ class ChangeResult(Record, dict=True):
         script_writes = (write for command in self.commands for write in command.end.writes)
         return [*self.options.writes, *script_writes]
 
+    @property
+    def untracked_deletions(self) -> Sequence[Write]:
+        """A script's deletions that `writes` lacks, such as those of ConfigMaps."""
+        requests = (command.end.request for command in self.commands)
+        return [write for request in requests for write in request.untracked_deletions]
+
     def line_of(self, write: Write) -> int:
         """Return the line of the command that makes a write; 0 if no single line does."""
         for command in self.commands:
-            if any(other is write for other in command.end.writes):
+            writes = *command.end.writes, *command.end.request.untracked_deletions
+            if any(other is write for other in writes):
                 return command.line
         return 0
 

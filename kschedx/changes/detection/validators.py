@@ -51,12 +51,21 @@ def possible_refusals(change: ChangeResult) -> Iterator[list[PossibleRefusal]]:
         if command.end.command.verb == "scale"
         for write in command.end.writes
     }
+    creations = {
+        id(write)
+        for command in change.commands
+        if command.end.command.verb.startswith("create")
+        for write in command.end.writes
+    }
     validators = _Validators(change.before, change.world.snapshot)
-    for write in change.writes:
+    for write in (*change.writes, *change.untracked_deletions):
         if isinstance(write, Refused) or write.is_unchanged:
             continue
         by_validator: dict[str, list[PossibleRefusal]] = {}
-        for seen in requests_of(write, change.before, is_scale=id(write) in scalings):
+        requests = requests_of(
+            write, change.before, is_scale=id(write) in scalings, is_creation=id(write) in creations
+        )
+        for seen in requests:
             for refusal in validators.possible_refusals(seen):
                 by_validator.setdefault(refusal.validator, []).append(refusal)
         if unanswered := list(filter(None, map(_first_unanswered, by_validator.values()))):
@@ -169,10 +178,15 @@ def _why_policy_may_refuse(
 ) -> str:
     """Return a clause on why a policy that sees the request may refuse it; empty if it will not."""
     if isinstance(seen.write, Deleted):
-        return "checks its deletion"
+        return "checks its deletion" if seen.request.name else "checks each deletion"
     if seen.is_new:
-        is_created = seen.write.after.typed_object is not None
-        return "checks each new one" if is_created else "checks it, and its old version is unknown"
+        if seen.write.after.typed_object is not None:
+            return "checks each new one"
+        # The object may exist, so the reason names the operation that the policy matches.
+        kind = seen.write.name.kind.partition(".")[0]
+        if seen.request.operation == "CREATE":
+            return f"checks each new {kind}"
+        return f"checks updates, and the stored {kind} was not read"
     if _is_newly_selected(seen, selected):
         return "selects the new labels"
     reads = fields_read_by(policy.spec)

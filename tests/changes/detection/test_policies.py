@@ -49,6 +49,10 @@ def webhook(on=PODS, **fields):
     return cluster_object("ValidatingWebhookConfiguration", webhooks=[hook])
 
 
+def config_maps(operation):
+    return rule("configmaps", "", [operation])
+
+
 def snapshot_of(cluster, folder, *options):
     file = folder / "snapshot.json"
     code, *_ = ask("snapshot", str(file), *cluster, *options)
@@ -177,6 +181,14 @@ def test_a_new_tag_is_a_doubt_if_it_drops_the_digest(validators, tag, is_doubt, 
         (policy(NO_OWNER, rule("configmaps", "")), "label configmap a owner=b", True),
         (policy("!has(object.data)", rule("configmaps", "")), "label configmap a owner=b", False),
         (policy(), "create deployment other --image=busybox:1", True),
+        (policy("false", config_maps("CREATE")), "create configmap a --from-literal=k=v", True),
+        (policy("false", config_maps("UPDATE")), "create configmap a --from-literal=k=v", False),
+        (policy("false", config_maps("CREATE")), "create secret generic a", False),
+        (policy("false", rule("secrets", "")), "create secret generic a", True),
+        (policy("false", config_maps("DELETE")), "delete configmap a", True),
+        (policy("false", config_maps("DELETE")), "delete configmap --all", True),
+        (policy("false", config_maps("CREATE")), "delete configmap a", False),
+        (policy("false", rule("*", "*", ["DELETE"])), "delete role a", True),
     ],
 )
 def test_a_command_is_a_doubt_if_a_policy_sees_its_request(rules, command, is_doubt, tmp_path):
@@ -211,3 +223,31 @@ def test_the_doubt_hides_no_doubt_about_an_unread_kind(tmp_path):
     for report in both_reports(tmp_path, named(RUNNING, "other"), cluster=(option, file)):
         assert doubts(report)
         assert "ResourceQuota" in messages(report, "not-read")
+
+
+@pytest.mark.parametrize(
+    ("operation", "reason"),
+    [
+        ("CREATE", "it checks each new ConfigMap"),
+        ("UPDATE", "it checks updates, and the stored ConfigMap was not read"),
+    ],
+)
+def test_the_reason_for_an_unread_object_names_the_operation(operation, reason, tmp_path):
+    cluster = running(tmp_path, NAMESPACE, RUNNING, *policy("false", config_maps(operation)))
+
+    for report in both_reports(tmp_path, manifest("v1", "ConfigMap"), cluster=cluster):
+        assert reason in doubts(report)
+
+
+@pytest.mark.parametrize(
+    "image",
+    ["bob:hunter2@other.example/app:2", "bob:a/hunter2@other.example:5000"],
+)
+def test_no_part_of_an_image_shows_its_password(image, tmp_path):
+    cluster = running(tmp_path, NAMESPACE, RUNNING, webhook())
+
+    reports = both_reports(tmp_path, changed(image=image), cluster=cluster)
+    created = tried(cluster, f"kubectl create deployment other --image={image} -n prod")
+
+    assert all("another registry" in doubts(each) for each in reports)
+    assert "hunter2" not in json.dumps([*reports, created])

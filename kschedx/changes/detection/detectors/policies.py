@@ -29,7 +29,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     cluster = change.before
     has_policies = bool(cluster.all(ValidatingAdmissionPolicy))
     has_webhooks = bool(cluster.all(ValidatingWebhookConfiguration))
-    if not ((has_policies or has_webhooks) and change.writes):
+    if not ((has_policies or has_webhooks) and (change.writes or change.untracked_deletions)):
         return
     from kschedx.changes.detection.validators import possible_refusals
 
@@ -49,7 +49,7 @@ def risk_of_refused_pods(write: Write) -> Risk:
 def _doubt_about(refusals: Sequence[PossibleRefusal], cluster: Snapshot) -> Doubt:
     first, *others = refusals
     name = without_api_group(first.seen.write.name)
-    subject = str(name)
+    subject = str(name) if name.name else f"the {name.kind} objects"  # as with --all
     if first.seen.is_by_controller:
         subject = f"the {min(first.seen.request.resources)} of {name}"
     rows = [Row(Label.CHECK, _how_to_ask(first.seen, cluster))]
