@@ -52,6 +52,10 @@ class Acceptance(Record):
             problem = f"{name!r} is no object" if equals else f"{code} needs an object"
             hint = f"write {code}=KIND/NAMESPACE/NAME"
             raise error("no-such-code", f"{place}: {problem}", hint=hint)
+        if "*" in name or "?" in name:
+            problem = f"{name!r} has a wildcard, which matches nothing"
+            hint = f"name each object, as in {code}=KIND/NAMESPACE/NAME"
+            raise error("no-such-code", f"{place}: {problem}", hint=hint)
         kind, *namespace, object_name = parts
         return cls(code, ObjectName(kind, namespace[0] if namespace else "", object_name))
 
