@@ -286,8 +286,12 @@ def with_result_rows(fix: Fix, issue: Issue, before: ChangeResult, after: Change
         result = "the field is no longer dropped"
     elif issue.code in _RESULT_BY_RISK:
         result = _RESULT_BY_RISK[issue.code].format(name=name)
+    elif run:
+        result = f"the rollout of {name} completes"
+    elif any(risk.code in (RiskCode.STUCK, RiskCode.LOSS) for risk in after.assessment.risks):
+        result = "that risk is gone"
     else:
-        result = f"the rollout of {name} completes" if run else "nothing gets stuck or stays short"
+        result = "nothing gets stuck or stays short"
     return fix.with_rows(
         result_row(result), *_rows_on_other_issues(before.assessment, after.assessment)
     )
@@ -314,7 +318,7 @@ def _rows_on_other_issues(before: Assessment, after: Assessment) -> Iterator[Row
 
 def _remaining_risk_rows(risks: Sequence[Risk]) -> Iterator[Row]:
     clauses = [f"even then, {shared_clause(group)}" for group in grouped_risks(risks)]
-    return _limited_rows(Label.NOTE, clauses)
+    return _limited_rows(Label.NOTE, list(dict.fromkeys(clauses)))
 
 
 def added_risks(before: Assessment, after: Assessment) -> list[Risk]:
