@@ -101,7 +101,10 @@ def unaccounted_files(
         shown_path = repository.display_path(path)
         if shown_path not in already_reported and not _is_for_tests(repository.tree, path):
             reason, remedy = _why_hidden(repository, path) or (why, _REMEDY_IF_UNREAD)
-            if path in untested:
+            if path.rpartition("/")[2] not in repository.tree.entry_names(parent_folder(path)):
+                reason = "it was deleted, and what it has deployed is not known"
+                remedy = "make sure that its objects may go, or --exclude it if it was not deployed"
+            elif path in untested:
                 reason = f"its chart may not read it, and only {_MAX_TRIALS} such files are tested"
                 remedy = "check a smaller change"
             yield SkippedInput("file", "", shown_path, Source(shown_path, 1, 1), reason, remedy)

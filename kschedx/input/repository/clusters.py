@@ -24,8 +24,8 @@ from kschedx.input.files.manifests import mentions_kind_with_pods
 from kschedx.input.files.unrendered import CHART, HELMFILE, KUSTOMIZATION
 from kschedx.input.repository.builds import Build, Name, UnrenderableBuild
 from kschedx.input.repository.environments import find_environments
-from kschedx.input.repository.flux import prunes_when_removed
 from kschedx.input.repository.kustomize import KustomizeBuild
+from kschedx.input.repository.pruning import ARGO_CD_KINDS, build_prunes, is_removed
 from kschedx.input.repository.rendering import BuildOutput, Rendering
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE, FOLDER, Root
@@ -65,6 +65,19 @@ class Part(Record):
         after = {item.name for item in new.outputs[name].items}
         return before - after
 
+    def is_released_by_its_set(self) -> bool:
+        """Return whether an ApplicationSet drops this Application, but leaves its objects alone.
+
+        No pruning of the user's own changes that, so the objects stay even with --prune.
+        """
+        old = self.rendered_root.old
+        new = self.rendered_root.new
+        name = self.build_name
+        if old is None or not is_removed(old, new, name):
+            return False
+        is_generated = old.declarations[name].parent_build.kind == "ApplicationSet"
+        return is_generated and build_prunes(old, new, name) is False
+
 
 class ClusterBuilds(Record):
     """The builds that go to one cluster. With a base, only those that the change touches."""
@@ -87,32 +100,28 @@ class ClusterBuilds(Record):
             old = part.rendered_root.old
             new = part.rendered_root.new
             name = part.build_name
-            if old is None or not _has_own_objects(old, name):
+            if old is None or name.kind == "ApplicationSet" or not _has_own_objects(old, name):
                 continue
-            prunes = _build_prunes(old, new, name)
+            prunes = build_prunes(old, new, name)
             of_all_builds.add(prunes)
-            if _object_names(old, name) - _object_names(new, name):
+            removed = _object_names(old, name) - _object_names(new, name)
+            # The build of a removed Application says itself what becomes of its objects.
+            if any(lost.kind not in ARGO_CD_KINDS for lost in removed):
                 of_builds_with_removals.add(prunes)
         # A build that loses nothing, such as a folder with an edited Application, counts only if
         # no build loses anything.
         answers = of_builds_with_removals or of_all_builds
         return answers.pop() if len(answers) == 1 else None
 
-
-def _build_prunes(old: Rendering, new: Rendering, name: Name) -> bool | None:
-    """Return whether the objects that the change takes from a build are pruned; None if unknown."""
-    before = old.builds[name].prunes
-    if name not in new.builds:
-        is_of_flux = name.kind == "Kustomization"
-        return prunes_when_removed(old.declarations[name].item) if is_of_flux else before
-    after = new.builds[name].prunes
-    # If the change also alters the setting, the tool may sync the objects with either value. So a
-    # build that has pruned until now counts as pruning, even if the change turns that off.
-    if before or before == after:
-        return before
-    # The setting changes, and was off or unknown. If it is now on, Argo CD's next sync deletes the
-    # objects, since it goes on tracking what it has not pruned. Any other case is unknown.
-    return True if after and name.kind == "Application" else None
+    def released_objects(self) -> set[Name]:
+        """Return the objects that no build has any more, and that stay in the cluster anyway."""
+        released: set[Name] = set()
+        for part in filter(Part.is_released_by_its_set, self.parts):
+            assert part.rendered_root.old is not None
+            released |= _object_names(part.rendered_root.old, part.build_name)
+        for part in self.parts if released else ():
+            released -= _object_names(part.rendered_root.new, part.build_name)
+        return released
 
 
 def _object_names(rendering: Rendering, build: Name) -> set[Name]:

@@ -50,6 +50,7 @@ from kschedx.input.repository.problems import (
     RenderError,
     SetupError,
 )
+from kschedx.input.repository.pruning import ARGO_CD_KINDS, is_removed
 from kschedx.input.repository.rendering import BuildOutput, Rendering
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE, FOLDER
@@ -171,12 +172,13 @@ class ManifestReader:
                 if is_invalid or not item.is_checkable:
                     left_out.add(item.name)
             left_out.update(part.objects_lost_in_new_gaps())
+        left_out.update(cluster.released_objects())
         manifests = self._read_builds(builds, (), around, without=left_out)
         written = replace(manifests.all_objects, warnings=self._warnings_on_base(manifests, builds))
         failures = (*manifests.unrendered, *self._failures_of_base(cluster))
         deployers = _with_deletion_rules(manifests.deployers, cluster)
-        # A removed Kustomization is dropped, as its objects already show what its deletion does.
-        removed = set(_removed_kustomizations(cluster))
+        # A removed declaration is dropped, as its objects already show what its deletion does.
+        removed = set(_removed_declarations(cluster))
         documents = {
             key: manifest for key, manifest in manifests.documents.items() if key not in removed
         }
@@ -495,13 +497,15 @@ def _deployer_name(build: Name) -> str:
     return re.sub(r", source \d+$", "", str(build))
 
 
-def _removed_kustomizations(cluster: ClusterBuilds) -> Iterator[ManifestKey]:
-    """Yield the keys of the Flux Kustomizations that the change removes, if they had objects."""
+def _removed_declarations(cluster: ClusterBuilds) -> Iterator[ManifestKey]:
+    """Yield the keys of the removed Kustomizations, Applications and sets that had objects."""
     for part in cluster.parts:
         old = part.rendered_root.old
         name = part.build_name
-        is_removed = name.kind == "Kustomization" and name not in part.rendered_root.new.builds
-        if is_removed and old and old.outputs.get(name, BuildOutput()).items:
+        if old is None or name.kind not in ("Kustomization", *ARGO_CD_KINDS):
+            continue
+        had_objects = old.outputs.get(name, BuildOutput()).items
+        if had_objects and is_removed(old, part.rendered_root.new, name):
             yield f"{name.kind}.{old.declarations[name].item.group}", name.namespace, name.name
 
 

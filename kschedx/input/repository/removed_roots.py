@@ -182,6 +182,8 @@ class RemovedRoots(Record, dict=True):
         old_files = {path for build in old.builds.values() for path in build.input_paths}
         is_plain = all(name.kind == FOLDER for name in old.builds)
         outermost_files = {path for root in self._roots_of_base for path in root.files}
+        # What Flux or Argo CD has deployed does not stay just because its files do.
+        declared = {key for name in old.declarations for key in self._objects_of(old, name)}
         for rendered in self.current:
             # The removed root may have done nothing but list this one.
             was_included = not old_files.isdisjoint(set(rendered.root.files) - outermost_files)
@@ -190,12 +192,13 @@ class RemovedRoots(Record, dict=True):
                     version.run_all()
             for name, build in rendered.new.builds.items():
                 is_folder = name.kind == FOLDER
+                undeployed = set() if name in rendered.new.declarations else declared
                 if self.is_one_cluster or (is_folder and old_files.intersection(build.input_paths)):
-                    yield from self._objects_of(rendered.new, name)
+                    yield from self._objects_of(rendered.new, name).keys() - undeployed
                 elif (is_plain and is_folder) or (was_included and not is_folder):
                     remaining = self._objects_of(rendered.new, name)
                     if not _conflict(objects, remaining):
-                        yield from remaining
+                        yield from remaining.keys() - undeployed
 
     def _leave_out(self, old: Rendering, names: set[Name]) -> None:
         """Remove the objects with these names from the outputs of a removed root."""

@@ -1,0 +1,150 @@
+"""Finds deletions by Flux or Argo CD that a comparison of the rendered objects does not show.
+
+If an Application or a Kustomization is renamed, its objects are the same before and after. But the
+old owner deletes each object that still has its mark, and nothing makes it wait until the new owner
+has applied its own. A claim may so be deleted, and come back empty.
+
+Upstream: deleteObjects in kustomize-controller; finalizeApplicationDeletion in Argo CD.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.base.words import join_names, printable
+from kschedx.input.files.manifest_builder import SkippedInput
+from kschedx.input.repository.builds import Item, Name, UnrenderableBuild
+from kschedx.input.repository.clusters import ClusterBuilds, Part
+from kschedx.input.repository.problems import ExcludedError
+from kschedx.input.repository.pruning import (
+    ARGO_CD_KINDS,
+    build_prunes,
+    deletion_cascades,
+    is_kept,
+    is_removed,
+    pruning_tool,
+)
+from kschedx.input.repository.rendering import BuildOutput, Renderer, Rendering
+from kschedx.input.repository.repository import Repository
+from kschedx.model.snapshot.custom_resources import mappings_in_list
+
+_CLAIM: Final = "PersistentVolumeClaim"
+_KINDS_AT_STAKE: Final = (_CLAIM, "Namespace", "StatefulSet", "Deployment", "DaemonSet")
+"""The kinds that lose data or service if they are deleted and created again, the worst first."""
+_HOW_TO_KEEP: Final = {
+    "Application": "remove the finalizer of the old Application",
+    "ApplicationSet": "set syncPolicy.preserveResourcesOnDeletion in the ApplicationSet",
+    "HelmRelease": "annotate these objects with helm.sh/resource-policy=keep",
+    "Kustomization": "set prune: false in the old Kustomization, without a deletionPolicy",
+}
+
+
+def unseen_deletions(
+    repository: Repository, cluster: ClusterBuilds, renderer: Renderer, *, prune: bool | None
+) -> Iterator[SkippedInput]:
+    """Yield a doubt for each build that may delete more than the manifests show.
+
+    `prune` is what the user has said with --prune or --no-prune.
+    """
+    for part in cluster.parts:
+        old = part.rendered_root.old
+        new = part.rendered_root.new
+        name = part.build_name
+        if old is None or name not in old.declarations:
+            continue
+        deletes = build_prunes(old, new, name)
+        if deletes is None and is_removed(old, new, name):
+            deletes = prune is not False
+        if not deletes or part.rendered_root.has_unknown_objects(name):
+            continue
+        if doubt := _unknown_objects(part, old) or _handover(part, old, cluster, renderer):
+            why, remedy = doubt
+            source = old.builds[name].source
+            source = replace(source, file=repository.display_path(source.file))
+            yield SkippedInput(*name, source, printable(why), printable(remedy))
+
+
+def _unknown_objects(part: Part, old: Rendering) -> tuple[str, str] | None:
+    """Return the doubt and its remedy if Argo CD deletes a build that cannot be rendered."""
+    name = part.build_name
+    build = old.builds[name]
+    if name.kind not in ARGO_CD_KINDS or not is_removed(old, part.rendered_root.new, name):
+        return None
+    if not isinstance(build, UnrenderableBuild) or isinstance(build.error, ExcludedError):
+        return None
+    policy = old.declarations[name].item.spec.get("syncPolicy")
+    if isinstance(policy, dict) and policy.get("preserveResourcesOnDeletion"):
+        return None
+    why = f"it is removed, and Argo CD may delete its objects, which are not known: {build.error}"
+    return why, f"to keep them, first {_how_to_keep(old, name)}, and deploy that"
+
+
+def _handover(
+    part: Part, old: Rendering, cluster: ClusterBuilds, renderer: Renderer
+) -> tuple[str, str] | None:
+    """Return the doubt and its remedy if a build that prunes hands objects to another one."""
+    new = part.rendered_root.new
+    name = part.build_name
+    owner = old.declarations[name].item.name
+    is_gone = is_removed(old, new, name)
+    tool = pruning_tool(name, is_deleted=is_gone)
+    remaining = {item.name for item in new.outputs.get(name, BuildOutput()).items}
+    # `old.outputs` of a removed folder lacks the objects that have moved.
+    (output,) = renderer.outputs([old.builds[name]])
+    leaving = {item.name: item for item in output.items if item.name not in remaining}
+    if tool is None or not leaving:
+        return None
+    heirs: dict[Name, Name] = {}
+    for other in cluster.parts:
+        rendering = other.rendered_root.new
+        declaration = rendering.declarations.get(other.build_name)
+        if declaration is None or declaration.item.name == owner:
+            continue
+        if _waits_for(new, name, declaration.item.name):
+            continue
+        for item in rendering.outputs.get(other.build_name, BuildOutput()).items:
+            before = leaving.get(item.name)
+            if before and not is_kept(before, tool) and _is_at_stake(before, old):
+                heirs[item.name] = declaration.item.name
+    if not heirs:
+        return None
+    at_stake = sorted(heirs, key=lambda object_name: object_name.kind != _CLAIM)
+    first = at_stake[0]
+    why = (
+        f"{'it is removed, and ' if is_gone else ''}{tool.name} may delete "
+        f"{join_names(list(map(str, at_stake)))} before {heirs[first]} takes over"
+    )
+    if first.kind == _CLAIM:
+        why += ". A deleted claim comes back empty"
+    option = tool.keep_options[0]
+    annotate = f"annotate these objects with {option.key}={option.enabling_value}"
+    step = _how_to_keep(old, name) if is_gone else annotate
+    return why, f"first {step}, and deploy that before this change"
+
+
+def _waits_for(new: Rendering, name: Name, heir: Name) -> bool:
+    """Return whether a Kustomization prunes only after `heir` has applied the same commit."""
+    if name not in new.declarations or not name.kind == heir.kind == "Kustomization":
+        return False
+    dependencies = mappings_in_list(new.declarations[name].item.spec.get("dependsOn"))
+    return any(
+        (dependency.get("namespace") or name.namespace, dependency.get("name"))
+        == (heir.namespace, heir.name)
+        for dependency in dependencies
+    )
+
+
+def _is_at_stake(item: Item, old: Rendering) -> bool:
+    """Return whether deleting an object for a moment may cost data or service."""
+    if not item.is_declaration:
+        return item.name.kind in _KINDS_AT_STAKE
+    # A HelmRelease may not have been followed yet, if its build has not had to run.
+    return item.name not in old.declarations or deletion_cascades(old, item.name) is not False
+
+
+def _how_to_keep(old: Rendering, name: Name) -> str:
+    """Return the step after which the removal of a declaration leaves its objects alone."""
+    parent = old.declarations[name].parent_build
+    return _HOW_TO_KEEP[parent.kind if parent.kind == "ApplicationSet" else name.kind]
