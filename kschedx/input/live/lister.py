@@ -6,7 +6,8 @@ requested with `resourceVersion=0`, as the scheduler does. If the server:
 * refuses a kind (403) or does not serve it (404), the kind is not read. The same holds if it serves
   the kind only in an unknown version. `read.py` says what follows from that.
 * does not serve a custom kind, such as those of Volcano, Karpenter or an operator, no request is
-  sent for it. One discovery request shows that there are no such objects.
+  sent for it. One discovery request shows that there are no such objects. A 404 shows the same
+  for a built-in kind that a cluster may lack, such as ValidatingAdmissionPolicy.
 * is busy (429) or fails (5xx), the request is repeated after the delay that the server names, or
   after 0.25 s, 0.5 s and so on. A page gets up to 11 attempts, or 3 for a custom kind or Events.
   Then the kind is not read, which is an error for pods and nodes. Other kinds are recorded in
@@ -69,6 +70,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.optional import DEVICE_TAINT_RULE
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding
 from kschedx.model.snapshot.kinds import Kind, is_waiting_bare_pod
 from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
 from kschedx.model.snapshot.other_objects import reduce_to_other_object
@@ -100,6 +102,12 @@ _VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "resource.k8s.io": ("v1", "v1beta2", "v1beta1", "v1alpha3"),
 }
 """Versions to try for each API group, newest first. Other groups have only one version."""
+_OPTIONAL_KINDS: Final = (
+    DEVICE_TAINT_RULE,
+    ValidatingAdmissionPolicy,
+    ValidatingAdmissionPolicyBinding,
+)
+"""Built-in kinds that a cluster may lack, because it is older or has the feature off."""
 _SELECTORS: Final[Mapping[type[Object], str]] = {
     Lease: f"metadata.namespace!={NODE_LEASE_NAMESPACE}"
 }
@@ -276,11 +284,12 @@ class Lister(RetryingReader):
         Raises KschedxError if the server cannot be used.
         """
         reason = NOT_SERVED
+        is_optional = kind.type_or_deferred in _OPTIONAL_KINDS
         versions = _VERSIONS.get(kind.groups[0], (kind.version,))
         if self.served is not None:
             served = self.served.versions(kind)
             # Discovery leaves out the core group, so a built-in kind is always tried once.
-            if not kind.is_custom:
+            if not (kind.is_custom or (is_optional and served)):
                 served.append(versions[0])
             versions = tuple(version for version in versions if version in served)
             if served and not versions:
@@ -302,7 +311,7 @@ class Lister(RetryingReader):
                     raise
                 self._record_failure(kind.name, error)
                 return ListResult(kind, None, LIST_FAILED)
-        if (kind.is_custom or kind.type_or_deferred is DEVICE_TAINT_RULE) and reason != FORBIDDEN:
+        if (kind.is_custom or is_optional) and reason != FORBIDDEN:
             # The CRD is not installed or the feature is off, so no such object can exist.
             return ListResult(kind, {})
         return ListResult(kind, None, reason)

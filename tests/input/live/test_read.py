@@ -23,6 +23,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.scheduling import KubePodGroup
 from kschedx.model.api.volcano import Queue
+from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding
 from kschedx.model.snapshot.custom_resources import TYPES
 from kschedx.model.snapshot.kinds import ALL, BY_TYPE, kind_of
 from tests.input.live.scripted_server import Server, groups, lost, page, status
@@ -402,6 +403,12 @@ def test_device_taint_rules_are_empty_if_the_api_is_not_served() -> None:
     listed = Lister(Script(*[status(404)] * 4)).read(BY_TYPE[DeviceTaintRule])
 
     assert listed.objects == {}
+
+
+@pytest.mark.parametrize("cls", [ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding])
+@pytest.mark.parametrize(("code", "objects"), [(404, {}), (403, None)])
+def test_only_a_server_without_the_kind_has_no_policies(cls, code, objects) -> None:
+    assert Lister(Script(status(code))).read(BY_TYPE[cls]).objects == objects
 
 
 REFUSED: dict[str, tuple[Sequence[Scripted], str, str]] = {
