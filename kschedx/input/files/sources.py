@@ -5,6 +5,7 @@ and in UTF-8. Nothing is parsed here. A source has either a cluster's objects, p
 bundle, or, with `manifests=True`, manifests that are to be checked.
 """
 
+import codecs
 import gzip
 import io
 import json
@@ -45,6 +46,8 @@ _SAVED_SNAPSHOT: Final = lazy_compile(
     rb'\{"apiVersion":"v1","kind":"List","metadata":\{"annotations":\{"kschedx\.io/'
 )
 """Matches the start of a file that `kschedx snapshot` has saved."""
+_MARK_AFTER_SEPARATOR: Final = lazy_compile(rb"(?m)^(---.*\n)\xef\xbb\xbf")
+"""Matches a byte order mark that begins a YAML document. kubectl reads each like a whole file."""
 _CHARACTERS_PER_BLOCK: Final = 1 << 16
 
 
@@ -384,9 +387,10 @@ def to_utf_8(content: bytes, name: str) -> bytes:
         text = io.TextIOWrapper(io.BytesIO(content), encoding, errors="replace", newline="")
         return iter(partial(text.read, _CHARACTERS_PER_BLOCK), "")
 
-    if encoding == "utf-8" and all("\N{REPLACEMENT CHARACTER}" not in block for block in blocks()):
-        return content  # This saves a copy of a large dump.
-    return b"".join(map(str.encode, blocks()))
+    # Leaving valid UTF-8 as it is saves a copy of a large dump.
+    if encoding != "utf-8" or any("\N{REPLACEMENT CHARACTER}" in block for block in blocks()):
+        content = b"".join(map(str.encode, blocks()))
+    return _MARK_AFTER_SEPARATOR.sub(rb"\1", content) if codecs.BOM_UTF8 in content else content
 
 
 def _gunzip(content: bytes, name: str, limit: ByteBudget) -> bytes:
