@@ -462,3 +462,75 @@ def test_a_dump_with_all_config_maps_shows_nothing_about_secrets(tmp_path):
     items = [*cluster(), ROOT_CA, named("Secret", "other")]
 
     assert ask_about(tmp_path, items, "simulate-drain", "n1").out.startswith("OK")
+
+
+RUN_NOW = "kubectl create job x --from=cronjob/report"
+WAIT = "Wait until you have put your own text in place of each VALUE Run kubectl"
+
+
+def job(name, *, needs_secret):
+    spec = cron_job("report:1")["spec"]["jobTemplate"]["spec"]
+    if not needs_secret:
+        del spec["template"]["spec"]["containers"][0]["envFrom"]
+    return named("Job", name, "batch/v1", spec=spec)
+
+
+@pytest.mark.parametrize("script", [RUN_NOW, f"{RUN_NOW}\n{apply(job('b', needs_secret=True))}"])
+def test_a_job_cannot_make_the_secret_that_it_needs(serve, script):
+    serve([node("n1"), cron_job("report:1")])
+    code, screen = said("try", script)
+
+    assert (code, screen[:6]) == (1, "Stuck:")
+    assert "needs Secret db, which does not exist" in screen
+
+
+def test_a_job_from_a_cron_job_starts_with_its_secret(serve):
+    serve([node("n1"), cron_job("report:1"), DB])
+
+    assert said("try", RUN_NOW)[1].startswith("OK")
+
+
+def test_another_job_may_make_the_secret(serve):
+    serve([node("n1"), cron_job("report:1")])
+    _, screen = said("try", f"{apply(job('setup', needs_secret=False))}\n{RUN_NOW}")
+
+    assert screen.startswith("Not checked")
+    assert "only if a Job or a controller makes it" in screen
+
+
+def test_an_init_container_may_make_the_secret(serve):
+    item = cron_job("report:1")
+    spec = item["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+    spec["initContainers"] = [{"name": "setup", "image": "setup:1"}]
+    serve([node("n1"), item])
+
+    assert said("try", RUN_NOW)[1].startswith("Not checked")
+
+
+@pytest.mark.parametrize("words", [("check", "a.yaml"), ("try", "kubectl apply -f a.yaml")])
+def test_the_image_of_a_cron_job_is_not_blamed(serve, tmp_path, words):
+    serve([node("n1"), cron_job("report:1")])
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump(cron_job("report:2")))
+    code, screen = said(*words)
+
+    assert code == 1
+    assert "1. Create Secret default/db" in screen
+    assert WAIT in screen
+    assert "Cause" not in screen
+    assert "report:1" not in screen
+
+
+@pytest.mark.parametrize("words", [("simulate-drain", "n1"), ("try", "kubectl drain n1")])
+def test_a_blocked_drain_names_the_secret(serve, words):
+    items = cluster()
+    for item in items:
+        if item["kind"] == "Pod":
+            item["spec"]["nodeName"] = "n1"
+            item["spec"].pop("schedulerName", None)
+    spec = {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}
+    serve([*items, named("PodDisruptionBudget", "web", "policy/v1", spec=spec)])
+    _, screen = said(*words)
+
+    assert f"is on n2, but cannot start: {GONE}" in screen
+    assert "Unsure" not in screen
+    assert WAIT in screen

@@ -115,6 +115,19 @@ def steps_for_missing_keys(keys: KeyMismatch, namespace: str) -> Iterator[Manual
         yield step.with_command_after(FILL_IN_VALUES.wait, edit.command)
 
 
+def step_for_absent_object(
+    missing: RequiredObject, keys: tuple[str, ...], namespace: str
+) -> ManualStep:
+    """Return the step that creates an object, for a workload without a rollout to simulate."""
+    edit = ProvideKeys(missing.kind, namespace, missing.name, keys, exists=False)
+    step = ManualStep(
+        capitalized(edit.message),
+        expected_result="the pod starts",
+        remedy=RemedyKind.CREATE_MISSING,
+    )
+    return step.with_command_after(FILL_IN_VALUES.wait, edit.command)
+
+
 def step_for_key_in_change(missing: RequiredObject, namespace: str) -> ManualStep:
     """Return the step that adds a key to an object which the user's change writes without it."""
     keys = (missing.key,)

@@ -16,7 +16,11 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.placement import DropNodeName
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import FixSearch, KnownFixes
-from kschedx.advice.remedies.provide_keys import step_for_key_in_change, steps_for_missing_keys
+from kschedx.advice.remedies.provide_keys import (
+    step_for_absent_object,
+    step_for_key_in_change,
+    steps_for_missing_keys,
+)
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.searches.change_remedies import has_remedies
 from kschedx.advice.searches.new_pod import (
@@ -114,6 +118,8 @@ def _search_for_missing_key(facts: MissingKey, cache: OriginCache) -> FixSearch 
             return KnownFixes(list(steps_for_missing_keys(facts.keys, namespace)))
         if facts.left_out is not None:
             return KnownFixes([step_for_key_in_change(facts.left_out, namespace)])
+        if facts.absent is not None:
+            return KnownFixes([step_for_absent_object(facts.absent, facts.needed_keys, namespace)])
         return None  # the object's keys were not read, so there are none to compare
     # A template may be marked as a draft, whose keys a CI pipeline may still provide. Its pods
     # would start in a simulation, so the mark is cleared.

@@ -82,7 +82,10 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
             make_origin_search=_search_for_origin,
         )
     search = SearchWithCorrections(search, corrected)
-    if all(command.program == "helm" for command in run.commands if command.may_change_cluster):
+    if by_hooks := _blame_hooks(corrected, run):
+        corrected = by_hooks
+        search = SearchWithCorrections(KnownFixes(()), corrected)
+    elif all(command.program == "helm" for command in run.commands if command.may_change_cluster):
         # Helm would undo a patch, so the fixes must become arguments of the command.
         from kschedx.advice.searches.helm_values import HelmSearch
 
@@ -126,6 +129,15 @@ def _find_corrections(change: CorrectableChange, issue: Issue) -> CorrectionResu
     return CorrectionResult(
         mistake_fixes=tuple(replace(step, keeps_change_intent=True) for step in steps)
     )
+
+
+def _blame_hooks(corrected: CorrectionResult, run: SimulatedScript) -> CorrectionResult | None:
+    """Return the result for an issue that the delete policy of Helm hooks causes; else None."""
+    if not any(command.program == "helm" for command in run.commands):
+        return None
+    from kschedx.advice.searches.deleted_hooks import blame_delete_policy
+
+    return blame_delete_policy(corrected, run)
 
 
 def _search_for_origin(origin: RiskOrigin) -> FixSearch:

@@ -391,13 +391,18 @@ class WithChange(FixContext):
         model = self.tried.proposed.source_fix  # the remedy's own candidate, if it proposed one
         if model and model.steps and model.edits == self._edits and not self._is_in_manifest:
             steps = model.steps  # these also say what to check first
-        if any(isinstance(edit, ProvideKeys) and edit.command for edit in self._edits):
-            steps = (FILL_IN_VALUES, *steps)
+        steps = (*self._steps_for_placeholders, *steps)
         later_steps = steps_for_edits(later_edits, self._pod, self._cluster)
         if all(_is_in_applied_manifest(step, self.tried.goal) for step in later_steps):
             # The user edits those manifests, instead of patching the objects afterwards.
             return *steps, *(replace(step, command=NO_COMMAND) for step in later_steps)
         return *steps, _MAKE_CHANGE, *later_steps
+
+    @property
+    def _steps_for_placeholders(self) -> tuple[Step, ...]:
+        """The step that has to come first if a command has the placeholder VALUE."""
+        has_values = any(isinstance(edit, ProvideKeys) and edit.command for edit in self._edits)
+        return (FILL_IN_VALUES,) if has_values else ()
 
     def _steps_before_drain(self) -> tuple[Step, ...]:
         """Return the steps of a fix for a drain. None waits for a rollout that never ends."""
@@ -405,7 +410,7 @@ class WithChange(FixContext):
         cluster = self.tried.goal.cluster
         assert tried.drain is not None
         usual_steps = tried.proposed.steps or steps_for_edits(self._edits, self._pod, cluster)
-        steps = []
+        steps = list(self._steps_for_placeholders)
         for edit, step in zip(self._edits, usual_steps, strict=False):
             if isinstance(edit, BeforeDrain) and edit.owner in tried.drain.unfinished_workloads:
                 # The budget still makes the drain wait for the pods that do get Ready.

@@ -22,6 +22,7 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.validation import InvalidField, format_path
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.startup.required_objects import requirements_met_by_running
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import (
     SECRET_NAMES,
@@ -32,7 +33,7 @@ from kschedx.model.ecosystem.custom_resources import (
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_NAME
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import ConfigMaker, Snapshot
 from kschedx.replay.apiserver.merging.differences import FieldChange, differences
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION
@@ -266,18 +267,22 @@ def secrets_made_by_operator(write: Write) -> Iterator[ObjectName]:
         yield ObjectName("Secret", write.name.namespace, name)
 
 
-def may_create_config_objects(write: Write) -> bool:
-    """Return whether a written object may create ConfigMaps or Secrets that kschedx cannot name.
+def config_maker_of(write: Write, cluster: Snapshot) -> ConfigMaker | None:
+    """Describe a written object that may create ConfigMaps or Secrets which kschedx cannot name.
 
-    That is so for a Job, and for a custom resource whose purpose is not known.
+    That is so for a Job, and for a custom resource whose purpose is not known; else return None.
     """
     kind, _, group = write.name.kind.partition(".")
     is_custom = (
         write.requested_object is not None
         and "." in write.requested_object.group.removesuffix(".k8s.io")
     )
-    is_job = (
-        isinstance(write.after.typed_object, Workload)
-        and write.after.typed_object.runs_to_completion
-    )
-    return is_job or (is_custom and purpose_of(group, kind) is None)
+    namespace = write.name.namespace
+    item = write.after.typed_object
+    if not (isinstance(item, Workload) and item.runs_to_completion):
+        return ConfigMaker(namespace) if is_custom and purpose_of(group, kind) is None else None
+    specs = [template.spec for template in item.templates]
+    if sum(len(spec.containers) + len(spec.init_containers) for spec in specs) > 1:
+        return ConfigMaker(namespace)  # one container may create what another waits for
+    required = requirements_met_by_running(item, cluster)
+    return ConfigMaker(namespace, frozenset((each.kind, each.name, each.key) for each in required))

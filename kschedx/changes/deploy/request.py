@@ -17,7 +17,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.snapshot import ConfigContents
+from kschedx.model.snapshot.snapshot import ConfigContents, ConfigMaker
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.write import Refused, Write
 
@@ -118,8 +118,8 @@ class Request(Record):
     """Whether the `interruption_reason` is only possible, and not certain."""
     never_ends: bool = False
     """Whether the command blocks the script forever, as `kubectl get --watch` does."""
-    may_gain_objects: set[str] = field(default_factory=set)
-    """The namespaces in which a written Job or custom resource may create Secrets or ConfigMaps."""
+    config_makers: set[ConfigMaker] = field(default_factory=set)
+    """The written Jobs and custom resources that may create Secrets or ConfigMaps."""
     doubts: list[Doubt] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     services_without_pods: list[str] = field(default_factory=list)

@@ -285,20 +285,29 @@ def _obstacles_of_target(
         start = PodStart(target.item, template.spec, target.before, cluster, operating_systems)
         obstacles.extend(start.obstacles())
     return [
-        obstacle
+        _compared_with_earlier_runs(obstacle, target, cluster)
         for obstacle in dict.fromkeys(obstacles)
-        if not _is_doubt_of_earlier_runs(obstacle, target, cluster)
+        if not (obstacle.is_object_unread and _is_need_of_earlier_runs(obstacle, target, cluster))
     ]
 
 
-def _is_doubt_of_earlier_runs(obstacle: StartObstacle, target: Target, cluster: Snapshot) -> bool:
-    """Return whether a CronJob needs an unread object that it needed before the change too.
+def _compared_with_earlier_runs(
+    obstacle: StartObstacle, target: Target, cluster: Snapshot
+) -> StartObstacle:
+    """Return the obstacle with `predates_change` set, if a CronJob's earlier runs had it too."""
+    is_old = _is_need_of_earlier_runs(obstacle, target, cluster)
+    return replace(obstacle, predates_change=True) if is_old else obstacle
 
-    Each run is a new Job, but as for any workload, what it has always needed is assumed to exist.
+
+def _is_need_of_earlier_runs(obstacle: StartObstacle, target: Target, cluster: Snapshot) -> bool:
+    """Return whether a CronJob needs an object that it needed before the change too.
+
+    Each run is a new Job, but as for any workload, what it has always needed is assumed to exist
+    if it was not read.
     """
     cron_job = target.stored_cron_job
     required = obstacle.missing_object
-    if cron_job is None or required is None or not obstacle.is_object_unread:
+    if cron_job is None or required is None:
         return False
     if cluster.written_config(required.kind, cron_job.namespace, required.name) is not None:
         return False  # the change writes that object

@@ -12,7 +12,7 @@ from typing import Any, Final
 from kschedx.base.record import field, replace
 from kschedx.changes.deploy.accounting import (
     FieldTreatments,
-    may_create_config_objects,
+    config_maker_of,
     secrets_made_by_operator,
 )
 from kschedx.changes.deploy.commands import ChangingCommand, Command
@@ -135,8 +135,8 @@ class WriteManifests(ChangingCommand, kw_only=True):
                 f"what a server-side apply removes from {write.name} is not known",
                 subject=Uncertainty.REMOVED_FIELDS.of(write.name),
             )
-        if may_create_config_objects(write):
-            request.may_gain_objects.add(write.name.namespace)
+        if maker := config_maker_of(write, server.snapshot):
+            request.config_makers.add(maker)
         if role is KindRole.SIMULATED:
             request.writes.append(write)
         else:

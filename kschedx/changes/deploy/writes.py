@@ -153,12 +153,12 @@ class SimulationWriter(Record):
                     self._write_workload(item, Deleted(Version(item)))
         for write in filter(changes_data, self.request.untracked_writes):
             self._restart_as_reloader(write)
-        if self.request.written_configs or self.request.may_gain_objects:
+        if self.request.written_configs or self.request.config_makers:
             snapshot = world.snapshot
             rewritten = {**snapshot.written_configs, **self.request.written_configs}
-            namespaces = snapshot.may_gain_objects | self.request.may_gain_objects
+            makers = snapshot.config_makers | self.request.config_makers
             world.cache.set_snapshot(
-                replace(snapshot, written_configs=rewritten, may_gain_objects=namespaces)
+                replace(snapshot, written_configs=rewritten, config_makers=makers)
             )
             retry_starts(world)  # a pod that has lacked a ConfigMap or Secret may start now
             supplied = world.initial.unready_pods.pods_unblocked_in(world.snapshot)

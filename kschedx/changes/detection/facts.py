@@ -222,6 +222,10 @@ class MissingKey(RiskFacts):
     """If a key is missing from an object whose keys were read, the comparison of the keys."""
     left_out: RequiredObject | None = None
     """The missing key, if the change writes its object without it."""
+    absent: RequiredObject | None = None
+    """The ConfigMap or Secret, if the whole of it does not exist."""
+    needed_keys: tuple[str, ...] = ()
+    """The keys of `absent` that the pods name."""
 
 
 class MistypedValue(RiskFacts):

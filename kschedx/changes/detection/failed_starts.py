@@ -78,7 +78,13 @@ def describe_start_obstacle(name: ObjectName, obstacle: StartObstacle) -> RiskOr
         return replace(origin, facts=MistypedValue(obstacle.path[-1], obstacle.intended_value))
     if obstacle.is_certain and obstacle.missing_object:
         left_out = obstacle.missing_object if obstacle.is_key_left_out else None
-        return replace(origin, facts=MissingKey(name, obstacle.key_mismatch, left_out))
+        facts = MissingKey(name, obstacle.key_mismatch, left_out)
+        # A pull secret is of another type than the one that the usual command creates.
+        if obstacle.keys_to_create is not None and not obstacle.missing_object.is_for_images:
+            facts = replace(
+                facts, absent=obstacle.missing_object, needed_keys=obstacle.keys_to_create
+            )
+        return replace(origin, facts=facts)
     return origin
 
 

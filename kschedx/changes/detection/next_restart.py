@@ -83,7 +83,9 @@ class Restart(NextPod):
                 # With the strategy OnDelete, the whole template may be newer than the old pod.
                 new = replace(new, spec=replace(admitted, volumes=old.spec.volumes))
             new = new.with_spec(
-                containers=admitted.containers, init_containers=admitted.init_containers
+                containers=admitted.containers,
+                init_containers=admitted.init_containers,
+                scheduler_name=new.spec.scheduler_name or admitted.scheduler_name,
             )
         return world.cluster.view(new)
 

@@ -73,6 +73,8 @@ def describe_unready_pod(live: LivePod, world: World) -> str:
     on_node = f"is on {live.node}"
     if world.is_node_dead(live.node):
         return f"is not Ready, and {world.initial.why_node_is_dead(live.node)}"
+    if not world.initial.has_pod(live) and (obstacle := world.cannot_start.get(live.uid)):
+        return f"{on_node}, but {obstacle.verb_phrase}: {obstacle.clause}"
     fault = fault_of(live.pod, world.initial.cluster)
     has_restarted = any(container.restart_count for container in status.container_statuses)
     if fault is not None and has_restarted:

@@ -179,6 +179,14 @@ class ConfigContents(Record):
         return not (self.exists and self.keeps_other_keys and all(self.presence_by_key.values()))
 
 
+class ConfigMaker(Record):
+    """A written Job or custom resource, which may create Secrets or ConfigMaps of any name."""
+
+    namespace: str
+    needs: frozenset[tuple[str, str, str]] = frozenset()
+    """What it cannot create, since it does not start without it: kind, name, and key or ""."""
+
+
 class Snapshot(Record):
     """A cluster at one moment. Immutable: every change returns a new snapshot."""
 
@@ -259,8 +267,8 @@ class Snapshot(Record):
     """The keys that --read-keys has found in `binaryData`, which a variable cannot use."""
     immutable_objects: frozenset[tuple[str, str, str]] = frozenset()
     """The objects in `config_data_keys` that have `immutable: true`, so they cannot gain a key."""
-    may_gain_objects: frozenset[str] = frozenset()
-    """The namespaces in which a change starts a Job or an operator, which may create Secrets."""
+    config_makers: frozenset[ConfigMaker] = frozenset()
+    """The Jobs and operators that a change starts, which may create Secrets and ConfigMaps."""
     written_configs: Mapping[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
     """The Secrets and ConfigMaps that a simulated change writes, by kind, namespace and name.
 

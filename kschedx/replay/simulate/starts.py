@@ -7,7 +7,7 @@ a doubt that the answer can mention. An unchanged template is checked too, unles
 has really started: a refused or Pending pod may hide a missing ConfigMap.
 
 A snapshot's `written_configs` has the Secrets and ConfigMaps that the simulated change writes. Its
-`may_gain_objects` has the namespaces in which a new Job or operator may create further ones.
+`config_makers` are the new Jobs and operators that may create further ones.
 """
 
 from collections.abc import Hashable
@@ -17,11 +17,13 @@ from kschedx.base.record import replace
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
+from kschedx.model.api.workloads.job import NEXT_RUN_SUFFIX, CronJob, Job
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.startup.pod_starts import PodStart
 from kschedx.model.cluster.startup.required_objects import (
     deleted_account_obstacles,
     lacks_requirement,
+    requirements_met_by_running,
 )
 from kschedx.model.cluster.startup.start_obstacles import OS_LABEL, StartObstacle
 from kschedx.model.cluster.startup.started_pods import has_started, sources_of
@@ -102,6 +104,8 @@ class StartChecks:
             source = stored = known.source
             if source is not original or self._store.workloads.get(owner) is original:
                 history = known
+        elif original is None and owner.kind == Job.kind_name:
+            stored = self._cron_job_like(source, owner)
         if not self._initial.has_pod_on_node(live):
             self.checked[live.owner or owner, live.revision, history is None] = (source, stored)
         is_proven = history is not None and history.has_started
@@ -136,6 +140,16 @@ class StartChecks:
                 self.doubts.setdefault(owner, obstacle)
                 self._checks_with_doubts[owner] = check
         return None
+
+    def _cron_job_like(self, source: Object, job: Owner) -> CronJob | None:
+        """Return a stored CronJob with the needs of a new Job, as after `create job --from`."""
+        snapshot = self._initial.snapshot
+        cron_jobs = snapshot.in_namespace(CronJob, job.namespace).values()
+        if not cron_jobs or job.name.endswith(NEXT_RUN_SUFFIX):
+            return None  # the next run of a CronJob is compared with that CronJob only
+        needs = requirements_met_by_running(source, snapshot)
+        alike = (item for item in cron_jobs if requirements_met_by_running(item, snapshot) == needs)
+        return next(alike, None) if needs else None
 
     def _history_of(self, live: LivePod, workload: Workload) -> _TemplateHistory:
         """Return what the cluster shows of the template of a stored workload's new pod."""
@@ -199,6 +213,6 @@ def _required_objects_may_differ(before: Snapshot, after: Snapshot) -> bool:
     """Return whether two snapshots may differ in their ConfigMaps, Secrets or ServiceAccounts."""
     return (
         before.written_configs != after.written_configs
-        or before.may_gain_objects != after.may_gain_objects
+        or before.config_makers != after.config_makers
         or before.objects.get(ServiceAccount) is not after.objects.get(ServiceAccount)
     )

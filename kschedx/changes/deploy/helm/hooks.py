@@ -20,7 +20,13 @@ from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.write_manifests import WriteManifests
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.input.files.hooks import Hook, deleted_after_failure, run_has_succeeded, steps_of
+from kschedx.input.files.hooks import (
+    Hook,
+    HookStep,
+    deleted_after_failure,
+    run_has_succeeded,
+    steps_of,
+)
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import HELM
 from kschedx.model.snapshot.admission.field_owners import field_owners
@@ -44,8 +50,11 @@ class HelmDeletion(DeleteObjects, kw_only=True):
         return
 
 
-class _HookDeletion(HelmDeletion, kw_only=True):
+class HookDeletion(HelmDeletion, kw_only=True):
     """The deletion of a hook. Its rights and routes are meant to go, and so raise no doubt."""
+
+    succeeded_event: str = ""
+    """The event whose success deletes the hook; empty if it is deleted for another reason."""
 
     def _send_untracked(
         self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
@@ -78,7 +87,11 @@ class HookRunner(Record):
             hook = step.hook
             named = requests[id(hook)]
             is_written = yield from (
-                self._create(hook, named) if step.creates else self._delete(named)
+                self._create(hook, named)
+                if step.creates
+                else self._delete(
+                    named, event if HookStep(hook, creates=True) in steps[:position] else ""
+                )
             )
             if is_written and not (step.creates and hook.is_awaited):
                 continue
@@ -98,8 +111,13 @@ class HookRunner(Record):
         yield part
         return not self.progress.has_failed()
 
-    def _delete(self, named: RequestedObject) -> Parts:
-        deletion = _HookDeletion(**self.part_fields(named), grace_seconds=0, timeout=self.timeout)
+    def _delete(self, named: RequestedObject, succeeded_event: str = "") -> Parts:
+        deletion = HookDeletion(
+            **self.part_fields(named),
+            grace_seconds=0,
+            timeout=self.timeout,
+            succeeded_event=succeeded_event,
+        )
         return (yield from self._run(deletion))
 
     def _create(self, hook: Hook, named: RequestedObject) -> Parts:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, Self
 
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import inflect, join_names
-from kschedx.changes.deploy.accounting import may_create_config_objects, secrets_made_by_operator
+from kschedx.changes.deploy.accounting import config_maker_of, secrets_made_by_operator
 from kschedx.changes.deploy.contents import contents_after, contents_before
 from kschedx.changes.deploy.manifests.sync import Sync, recreated_claims
 from kschedx.changes.deploy.manifests.targets import find_targets
@@ -45,7 +45,7 @@ from kschedx.model.snapshot.admission.field_owners import FieldOwners, deployer_
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import unknown_fields_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, ROLLED_OUT
-from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
+from kschedx.model.snapshot.snapshot import ConfigContents, ConfigMaker, Snapshot, key_of
 from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
 from kschedx.replay.apiserver.objects.version import Version
 from kschedx.replay.apiserver.write import Deleted, Refused, Write
@@ -232,12 +232,10 @@ class ApplyPlan(Record, dict=True):
         return {**self.before.written_configs, **contents}
 
     @property
-    def may_gain_objects(self) -> frozenset[str]:
-        """The namespaces in which a Job or an operator may create Secrets or ConfigMaps."""
-        makers = (
-            name for name, write in self.sync.writes.items() if may_create_config_objects(write)
-        )
-        return self.before.may_gain_objects | {name.namespace for name in makers}
+    def config_makers(self) -> frozenset[ConfigMaker]:
+        """The Jobs and operators that may create Secrets or ConfigMaps."""
+        makers = (config_maker_of(write, self.before) for write in self.sync.writes.values())
+        return self.before.config_makers.union(filter(None, makers))
 
     @cached_property
     def cluster(self) -> Snapshot:

@@ -382,7 +382,7 @@ def apply_non_workloads(plan: ApplyPlan, server: Release) -> Snapshot:
         cluster,
         unreadable_kinds=cluster.unreadable_kinds | unread,
         written_configs=plan.written_configs,
-        may_gain_objects=plan.may_gain_objects,
+        config_makers=plan.config_makers,
     )
     for kind, items in plan.manifests.applied_objects.objects.items():
         if kind not in _CREATED_IN_SIMULATION:

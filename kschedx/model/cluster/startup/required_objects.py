@@ -111,6 +111,9 @@ class RequiredObjects(Record, dict=True):
                 is_key_left_out=bool(
                     missing.key and written and lack in (_Lack.ABSENT, _Lack.DELETED)
                 ),
+                keys_to_create=(
+                    self._keys_needed(missing) if lack is _Lack.ABSENT and not missing.key else None
+                ),
                 predates_change=written is None and self._was_required(wanted),
             )
 
@@ -140,11 +143,7 @@ class RequiredObjects(Record, dict=True):
         keys = cluster.config_data_keys.get(address) if document is None else data_keys_in(document)
         if keys is None or cluster.written_config(*address):
             return None
-        needed = {
-            wanted.key
-            for wanted in self._requirements()
-            if wanted.key and wanted.without_key == target
-        }
+        needed = set(self._keys_needed(target))
         owners = items_at(document, "metadata.ownerReferences")
         controllers = (
             f"{owner.get('kind')} {owner.get('name')}"
@@ -158,6 +157,11 @@ class RequiredObjects(Record, dict=True):
         )
         controller = next(controllers, "")
         return KeyMismatch(target, tuple(lacking), tuple(unused), controller, is_immutable)
+
+    def _keys_needed(self, target: RequiredObject) -> tuple[str, ...]:
+        """Return the keys of the ConfigMap or Secret `target` that the pods name, sorted."""
+        keys = {wanted.key for wanted in self._requirements() if wanted.without_key == target}
+        return tuple(sorted(keys - {""}))
 
     def _requirements(self) -> Iterator[RequiredObject]:
         """Yield the objects and keys that the pods require, possibly with duplicates."""
@@ -263,7 +267,9 @@ class RequiredObjects(Record, dict=True):
             )
         lacking = wanted.without_key if keys is None else wanted
         # A Job or an operator that the change starts may still create the object.
-        may_be_made = namespace in cluster.may_gain_objects or (
+        need = lacking.kind, lacking.name, lacking.key
+        makers = (maker for maker in cluster.config_makers if maker.namespace == namespace)
+        may_be_made = any(need not in maker.needs for maker in makers) or (
             keys is None and wanted.kind == "Secret" and self._mounts_secret_driver()
         )
         return lacking, _Lack.NOT_MADE_YET if may_be_made else _Lack.ABSENT

@@ -81,6 +81,8 @@ class StartObstacle(Record):
     """If a key is missing from an object whose keys were read, the comparison of the keys."""
     is_key_left_out: bool = False
     """Whether `missing_object` is a key, and the change writes its object without it."""
+    keys_to_create: tuple[str, ...] | None = None
+    """If all of `missing_object` is absent, the keys that the pods name; otherwise None."""
     predates_change: bool = False
     """Whether the workload needed and lacked `missing_object` before the change too."""
     image: str = ""
