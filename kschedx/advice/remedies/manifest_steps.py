@@ -94,7 +94,9 @@ def _run_hook_later(facts: HookBeforeManifest, _: ObjectName) -> tuple[Fix, ...]
 def _create_hook_in_time(facts: NeedsAbsentHook, _: ObjectName) -> tuple[Fix, ...]:
     needed = f"{facts.needed.kind} {facts.needed.name}"
     action = f"Remove the hook annotations of {needed}"
-    if facts.event:
+    if facts.deleting_policy:  # other hooks may need the object, so it must stay a hook
+        action = f"Remove {facts.deleting_policy} from the delete policy of {needed}"
+    elif facts.event:
         order = "sync wave" if facts.event[0].isupper() else "weight"  # as in Argo CD's PreSync
         action = f"Make {needed} a {facts.event} hook with a {order} below {facts.order}"
     return manual_fixes(action, "it exists when the pods start")

@@ -112,6 +112,8 @@ class NeedsAbsentHook(RiskFacts):
     """The event of the hook that has the pods; empty for an ordinary workload."""
     order: int = 0
     """The weight or the sync wave of that hook."""
+    deleting_policy: str = ""
+    """The delete policy that removes the object before ordinary pods start; else empty."""
 
 
 class LeftHook(RiskFacts):

@@ -38,3 +38,11 @@ def test_the_delete_policy_is_the_cause(kind, policy):
 @pytest.mark.parametrize("kind", KINDS[:3])
 def test_the_advice_works(kind):
     assert "Stuck" not in install(kind, "")
+
+
+def test_check_gives_the_same_advice():
+    install("ServiceAccount", "hook-succeeded")
+
+    screen = flat(ask("check", "app", "--no-cluster").out)
+
+    assert "1. Remove hook-succeeded from the delete policy of ServiceAccount" in screen

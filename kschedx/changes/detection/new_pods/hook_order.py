@@ -111,7 +111,7 @@ def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | N
     is_scheduled = name in map(ObjectName.of, plan.manifests.cron_jobs)
     starts_now = target.difference != SAME and not is_scheduled
     if step and not step.creates and starts_now:
-        origin = _describe(name, headline, needed, _deletion_clause(hook))
+        origin = _describe_deleted(name, headline, hook)
         return risk_of_hook_order(_topic_of(needed), origin)
 
     exists = True if step or not starts_now else _exists_before(needed, plan)
@@ -129,7 +129,7 @@ def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | N
         return risk_of_hook_order(RiskTopic.UNUSABLE_CLAIM, origin)
     if hook.is_deleted_on_success and (keeps_running or is_scheduled):
         headline = f"the next pod of {name} would not start"
-        origin = _describe(name, headline, needed, _deletion_clause(hook))
+        origin = _describe_deleted(name, headline, hook)
         return risk_of_deleted_hook(_topic_of(needed), origin)
     if exists is None and not plan.before.invented_node_count:
         return _doubt_whether_left(late)
@@ -190,6 +190,14 @@ def _deletion_clause(hook: Hook) -> str:
     if hook.is_run_by_helm:
         return f"is a hook that Helm deletes at the end of {hook.event} (hook-succeeded)"
     return "is a hook that Argo CD deletes at the end of the sync (HookSucceeded)"
+
+
+def _describe_deleted(user: ObjectName, headline: str, hook: Hook) -> RiskOrigin:
+    """Describe pods that lack the object of `hook`, because its delete policy removes it."""
+    needed = ObjectName(*hook.key)
+    policy = "hook-succeeded" if hook.is_run_by_helm else "HookSucceeded"
+    origin = _describe(user, headline, needed, _deletion_clause(hook))
+    return replace(origin, facts=NeedsAbsentHook(needed, deleting_policy=policy))
 
 
 def _describe(user: ObjectName, headline: str, needed: ObjectName, why: str) -> RiskOrigin:
