@@ -73,7 +73,7 @@ def test_a_deleted_kustomization_is_named():
     commit(FINE | WEB)
     shutil.rmtree("web")
 
-    assert "web/web.yaml" in check(".", "--no-cluster", BASE).out
+    assert "deletes Deployment prod/web" in check(".", "--no-cluster", BASE).out
 
 
 def test_settings_and_formats_work_for_a_failed_rendering():
