@@ -14,7 +14,7 @@ from functools import partial
 from kschedx.answers.manifests.check_result import CheckedApply, CheckNotes, CheckResult, distinct
 from kschedx.answers.manifests.finding_places import FindingPlaces
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import OnProgress, join_all, join_names, no_progress
+from kschedx.base.words import OnProgress, inflect, join_all, join_names, no_progress
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.findings.findings import Finding
@@ -294,5 +294,6 @@ def _merge_findings(
         path_shows_cluster = len(names) == 1 and path.startswith(f"{names[0]}/")
         is_top_folder = names == ["."]
         needs_no_note = finding.is_about_unchecked_input or path_shows_cluster or is_top_folder
-        rows = () if needs_no_note else [Row(Label.NOTE, f"in {join_all(names)}")]
+        where = f"{inflect(len(names), 'the cluster', 'the clusters')} of {join_all(names)}"
+        rows = () if needs_no_note else [Row(Label.NOTE, f"this concerns {where}")]
         yield replace(finding.with_rows(*rows), clusters=tuple(names))

@@ -82,6 +82,7 @@ def test_a_finding_of_several_overlays_is_reported_once():
     (finding,) = report(".", "--no-cluster")["findings"]
 
     assert (finding["rule"], finding["clusters"]) == ("never-starts", ["dev", "prod"])
+    assert "this concerns the clusters of dev and prod" in check(".", "--no-cluster").out
 
 
 def test_a_chart_takes_values_settings_and_a_release():
