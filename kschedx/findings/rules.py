@@ -208,7 +208,7 @@ RULES: Final = (
         RiskTopic.RECREATED_CLAIM,
         Severity.ERROR,
         "A sync that deletes a volume claim and creates it anew",
-        "a volume claim that a force option of Flux or Argo CD recreates, without its data",
+        "a volume claim that Flux or Argo CD deletes and creates again, without its data",
     ),
     CheckRule(
         "claim-deleted",

@@ -32,7 +32,7 @@ from kschedx.input.repository.changed_files import (
 from kschedx.input.repository.clusters import ClusterBuilds, clusters_of, variants_of_named_roots
 from kschedx.input.repository.deployment import DeployedParts
 from kschedx.input.repository.excluded_objects import objects_from, objects_in_base
-from kschedx.input.repository.handovers import unseen_deletions
+from kschedx.input.repository.handovers import with_unseen_deletions
 from kschedx.input.repository.manifest_reader import ManifestReader
 from kschedx.input.repository.origins import FieldTracer
 from kschedx.input.repository.patches import Patcher
@@ -159,8 +159,9 @@ class RenderedRepository:
         if not question.is_one_cluster:
             skipped = (*manifests.skipped_inputs, *unchanged_builds.unread_parts(repository))
             manifests = replace(manifests, skipped_inputs=skipped)
-        doubts = unseen_deletions(repository, cluster, self.renderer, prune=change.prune)
-        manifests = replace(manifests, skipped_inputs=(*manifests.skipped_inputs, *doubts))
+        manifests = with_unseen_deletions(
+            manifests, repository, cluster, self.renderer, prune=change.prune
+        )
         if is_last:
             unread = (
                 *unaccounted_files(repository, self._all_roots, self.renderer),

@@ -28,6 +28,7 @@ from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
 from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.node import Node
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.apiserver.write import Refused
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.effect_reader import why_workload_failed
@@ -39,7 +40,14 @@ def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
     applied = analysis.applied
     plan = applied.plan
     result = assess_workloads(analysis)
-    options = replace(result.options, writes=plan.writes, pruned_by=plan.pruned_by)
+    deployers = plan.manifests.deployers.items()
+    deleted_first = (ObjectName(*key) for key, deployer in deployers if deployer.is_deleted_first)
+    options = replace(
+        result.options,
+        writes=plan.writes,
+        pruned_by=plan.pruned_by,
+        deleted_by_old_owner=frozenset(deleted_first),
+    )
     doubts = (*(result.manifest_doubts or ()), *possible_refusals(plan), *doubts_about_writes(plan))
     return replace(
         result,

@@ -65,6 +65,8 @@ class AssessmentOptions(Record):
     """The cluster before the change, if the scenario begins with a part of it applied."""
     writes: Sequence[Write] = ()
     """The writes and deletions that are applied before the scenario begins."""
+    deleted_by_old_owner: frozenset[ObjectName] = frozenset()
+    """The claims that a removed Application deletes before its successor applies them."""
     pruned_by: Mapping[ObjectName, DeployTool] = field(default_factory=dict)
     """The tool that deletes each object which the manifests no longer have."""
     autoscaled: Sequence[Target] = ()

@@ -22,6 +22,8 @@ class Deployer(Record):
     """Whether the deploy may create a namespace that is missing."""
     is_server_side: bool = False
     """Whether the objects are known to be applied server-side."""
+    is_deleted_first: bool = False
+    """Whether the object's earlier deployer deletes it before this one applies it."""
     kept_fields: tuple[str, ...] = ()
     """The fields that the deploy leaves as the cluster has them, such as "spec.replicas"."""
     options_at_pruning: tuple[str, ...] = ()

@@ -9,13 +9,14 @@ Upstream: deleteObjects in kustomize-controller; finalizeApplicationDeletion in 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, printable
 from kschedx.input.files.manifest_builder import SkippedInput
-from kschedx.input.repository.builds import Item, Name, UnrenderableBuild
+from kschedx.input.files.manifests import Manifests
+from kschedx.input.repository.builds import Build, Item, Name, UnrenderableBuild
 from kschedx.input.repository.clusters import ClusterBuilds, Part
 from kschedx.input.repository.problems import ExcludedError
 from kschedx.input.repository.pruning import (
@@ -41,29 +42,52 @@ _HOW_TO_KEEP: Final = {
 }
 
 
-def unseen_deletions(
-    repository: Repository, cluster: ClusterBuilds, renderer: Renderer, *, prune: bool | None
-) -> Iterator[SkippedInput]:
-    """Yield a doubt for each build that may delete more than the manifests show.
+def with_unseen_deletions(
+    manifests: Manifests,
+    repository: Repository,
+    cluster: ClusterBuilds,
+    renderer: Renderer,
+    *,
+    prune: bool | None,
+) -> Manifests:
+    """Return a cluster's manifests with a doubt for each build that may delete more than they show.
 
-    `prune` is what the user has said with --prune or --no-prune.
+    A claim that is lost for certain is also marked as deleted before it is applied. `prune` is what
+    the user has said with --prune or --no-prune.
     """
+    doubts: list[SkippedInput] = []
+    deployers = dict(manifests.deployers)
     for part in cluster.parts:
         old = part.rendered_root.old
         new = part.rendered_root.new
         name = part.build_name
         if old is None or name not in old.declarations:
             continue
+        is_gone = is_removed(old, new, name)
         deletes = build_prunes(old, new, name)
-        if deletes is None and is_removed(old, new, name):
-            deletes = prune is not False
-        if not deletes or part.rendered_root.has_unknown_objects(name):
+        if deletes is None:
+            deletes = prune if is_gone else False
+        if deletes is False or part.rendered_root.has_unknown_objects(name):
             continue
-        if doubt := _unknown_objects(part, old) or _handover(part, old, cluster, renderer):
+        heirs = _heirs(part, old, cluster, renderer)
+        if deletes and is_gone and name.kind == "Application":
+            for key in filter(deployers.__contains__, _claims_without_adoption(heirs)):
+                deployers[key] = replace(deployers[key], is_deleted_first=True)
+        if doubt := _handover(part, old, heirs) if heirs else _unknown_objects(part, old):
             why, remedy = doubt
             source = old.builds[name].source
             source = replace(source, file=repository.display_path(source.file))
-            yield SkippedInput(*name, source, printable(why), printable(remedy))
+            doubts.append(SkippedInput(*name, source, printable(why), printable(remedy)))
+    skipped = (*manifests.skipped_inputs, *doubts)
+    return replace(manifests, skipped_inputs=skipped, deployers=deployers)
+
+
+def _claims_without_adoption(heirs: Mapping[Name, Build]) -> Iterator[Name]:
+    """Yield the claims whose new Application waits for a person to sync it, and so is too late."""
+    for name, heir in heirs.items():
+        # `prunes` is None for an Application without automated sync.
+        if name.kind == _CLAIM and heir.name.kind == "Application" and heir.prunes is None:
+            yield name
 
 
 def _unknown_objects(part: Part, old: Rendering) -> tuple[str, str] | None:
@@ -81,22 +105,21 @@ def _unknown_objects(part: Part, old: Rendering) -> tuple[str, str] | None:
     return why, f"to keep them, first {_how_to_keep(old, name)}, and deploy that"
 
 
-def _handover(
+def _heirs(
     part: Part, old: Rendering, cluster: ClusterBuilds, renderer: Renderer
-) -> tuple[str, str] | None:
-    """Return the doubt and its remedy if a build that prunes hands objects to another one."""
+) -> dict[Name, Build]:
+    """Return the new build of each object at stake that leaves a build without protection."""
     new = part.rendered_root.new
     name = part.build_name
     owner = old.declarations[name].item.name
-    is_gone = is_removed(old, new, name)
-    tool = pruning_tool(name, is_deleted=is_gone)
+    tool = pruning_tool(name, is_deleted=is_removed(old, new, name))
     remaining = {item.name for item in new.outputs.get(name, BuildOutput()).items}
     # `old.outputs` of a removed folder lacks the objects that have moved.
     (output,) = renderer.outputs([old.builds[name]])
     leaving = {item.name: item for item in output.items if item.name not in remaining}
     if tool is None or not leaving:
-        return None
-    heirs: dict[Name, Name] = {}
+        return {}
+    heirs: dict[Name, Build] = {}
     for other in cluster.parts:
         rendering = other.rendered_root.new
         declaration = rendering.declarations.get(other.build_name)
@@ -107,14 +130,21 @@ def _handover(
         for item in rendering.outputs.get(other.build_name, BuildOutput()).items:
             before = leaving.get(item.name)
             if before and not is_kept(before, tool) and _is_at_stake(before, old):
-                heirs[item.name] = declaration.item.name
-    if not heirs:
-        return None
+                heirs[item.name] = rendering.builds[other.build_name]
+    return heirs
+
+
+def _handover(part: Part, old: Rendering, heirs: Mapping[Name, Build]) -> tuple[str, str]:
+    """Return the doubt and its remedy for a build that prunes, and hands objects to `heirs`."""
+    name = part.build_name
+    is_gone = is_removed(old, part.rendered_root.new, name)
+    tool = pruning_tool(name, is_deleted=is_gone)
+    assert tool is not None
     at_stake = sorted(heirs, key=lambda object_name: object_name.kind != _CLAIM)
     first = at_stake[0]
     why = (
         f"{'it is removed, and ' if is_gone else ''}{tool.name} may delete "
-        f"{join_names(list(map(str, at_stake)))} before {heirs[first]} takes over"
+        f"{join_names(list(map(str, at_stake)))} before {heirs[first].name} takes over"
     )
     if first.kind == _CLAIM:
         why += ". A deleted claim comes back empty"

@@ -42,9 +42,9 @@ def set_of(*names, **policy):
 @pytest.mark.parametrize(
     ("policy", "manifest", "if_renamed", "if_dropped"),
     [
-        ({}, claim(), "not-checked", "unsafe"),
-        ({"applicationsSync": "create-delete"}, claim(), "not-checked", "unsafe"),
-        ({}, claim("argocd.argoproj.io/sync-options=Prune=false"), "not-checked", "unsafe"),
+        ({}, claim(), "unsafe", "unsafe"),
+        ({"applicationsSync": "create-delete"}, claim(), "unsafe", "unsafe"),
+        ({}, claim("argocd.argoproj.io/sync-options=Prune=false"), "unsafe", "unsafe"),
         ({}, claim("argocd.argoproj.io/sync-options=Delete=false"), "ok", "ok"),
         ({}, SETTINGS, "ok", "ok"),
         (PRESERVES, claim(), "ok", "ok"),
@@ -58,6 +58,20 @@ def test_a_set_deletes_the_application_that_it_drops(policy, manifest, if_rename
     assert verdict() == if_renamed
     write(set_of(**policy))
     assert [verdict(), verdict("--prune")] == [if_dropped, if_dropped]
+
+
+def test_the_loss_is_a_race_if_the_new_application_syncs_by_itself():
+    def automated(name):
+        written = set_of(name)["argo/set.yaml"]
+        policy = "      syncPolicy: {automated: {}}\n      project:"
+        return {"argo/set.yaml": written.replace("      project:", policy)}
+
+    commit(automated("shop") | CLAIM)
+
+    write(automated("store"))
+    assert verdict() == "not-checked"
+    write(set_of("store"))
+    assert "would be deleted and created anew: Argo CD deletes it with its old" in text()
 
 
 def test_preserving_resources_in_the_same_change_is_too_late():
@@ -84,7 +98,7 @@ def test_a_deleted_set_that_cannot_be_expanded_is_a_doubt():
 
 
 def child(name, finalizer):
-    written = application(name, source={"repoURL": URL, "path": "db"})
+    written = application(name, source={"repoURL": URL, "path": "db"}, syncPolicy={"automated": {}})
     finalizers = f"  finalizers: [{finalizer}]\n  namespace: argocd\n"
     return {"apps/db.yaml": written.replace("  namespace: argocd\n", finalizers)}
 

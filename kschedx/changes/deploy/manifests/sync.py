@@ -260,7 +260,8 @@ class Sync(Record, dict=True):
         hook = self.manifests.first_run_of(manifest.key)
         if hook and last:
             named = replace(named, earlier_run=last.value)
-        if not (hook and (hook.is_deleted_first or self._loses_claim(hook, old))):
+        is_new_run = hook and (hook.is_deleted_first or self._loses_claim(hook, old))
+        if not (is_new_run or self.manifests.deployer(manifest.key).is_deleted_first):
             write = server.send(named, method, last.value if last else None)
             # An immutable field, for example, cannot be updated.
             cannot_update = any(

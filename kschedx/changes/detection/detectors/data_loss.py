@@ -66,7 +66,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     recreated = recreated_claims(change.options.writes, before)
     for claim in recreated:
         if _has_data(claim, before):
-            origin = _describe_recreated_claim(claim, before)
+            origin = _describe_recreated_claim(claim, before, change)
             yield Risk.of(RiskCode.DATA_LOSS, RiskTopic.RECREATED_CLAIM, origin)
 
     deleted = _deleted_objects(PersistentVolumeClaim, before, world.snapshot)
@@ -144,8 +144,14 @@ def _causes_of_deletion(
         )
 
 
-def _describe_recreated_claim(claim: PersistentVolumeClaim, before: Snapshot) -> RiskOrigin:
+def _describe_recreated_claim(
+    claim: PersistentVolumeClaim, before: Snapshot, change: ChangeResult
+) -> RiskOrigin:
     name = ObjectName.of(claim)
+    if name in change.options.deleted_by_old_owner:
+        cause = "Argo CD deletes it with its old Application, before anybody syncs the new one"
+        fate = _data_fate([claim], before)
+        return RiskOrigin(name, f"{name} would be deleted and created anew", f"{cause}, and {fate}")
     # The force options that are set on the claim in the cluster.
     options = filter(ObjectOptions(before, claim).is_on_live_object, FORCE_OPTIONS)
     return RiskOrigin(
