@@ -210,7 +210,7 @@ def _doubt_if_job_may_be_gone(finding: Finding, plan: ApplyPlan) -> Finding:
 
 def _warn_if_stuck_by_chance(finding: Finding) -> Finding:
     """Lower a rollout that only may get stuck to a warning, as assumed nodes do not decide it."""
-    if finding.topic is not RiskTopic.MAY_STOP:
+    if finding.topic not in (RiskTopic.MAY_STOP, RiskTopic.TAKES_ROOM):
         return finding
     return replace(finding, lowered_severity=Severity.WARNING)
 

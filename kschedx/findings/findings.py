@@ -22,7 +22,7 @@ from kschedx.base.words import as_sentence_unless_ended
 from kschedx.changes.deploy.target import WorkloadDifference
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import RiskTopic
+from kschedx.changes.verdicts.risk import RiskTopic, Verdict
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
@@ -199,10 +199,15 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
 
     @property
     def sort_key(self) -> tuple[str | int, ...]:
-        """The sort key: the most severe first, and then by position in the files."""
+        """The sort key: the most severe first, and then by position in the files.
+
+        Among errors, harm comes last, since it often follows from another one.
+        """
         place = self.place or Source("")
         severity = list(Severity).index(self.severity)
-        return severity, place.file, place.line, place.column, str(self.object), *self.key
+        is_harm = self.assessment.verdict is Verdict.UNSAFE
+        position = place.file, place.line, place.column
+        return severity, is_harm, *position, str(self.object), *self.key
 
     @property
     def lines(self) -> tuple[str, ...]:

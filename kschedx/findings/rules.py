@@ -20,6 +20,7 @@ _TOPICS_THAT_LET_DEPLOY: Final = (
     RiskTopic.UNFILLED_VALUE,
     RiskTopic.NO_ENDPOINTS,
     RiskTopic.DELETED_CLAIM,
+    RiskTopic.TAKES_ROOM,  # the finding on the rollout says whether that completes
 )
 """The topics whose rule is an error, although the deploy may well complete."""
 
@@ -199,7 +200,7 @@ RULES: Final = (
     CheckRule(
         "steals-slot",
         RiskTopic.TAKES_ROOM,
-        Severity.WARNING,
+        Severity.ERROR,
         "A waiting pod that takes the room of a rolling set",
         "a new pod that would take the resources that a rollout frees",
     ),

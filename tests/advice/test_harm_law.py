@@ -112,7 +112,18 @@ PREEMPTING = [*FULL, *deployment("run", "3", "", priority=9)]
 GUARD = budget("cart", "cart", minAvailable=2) | {"status": {"disruptionsAllowed": 0}}
 SPLIT = [*map(node, ("n1", "n2")), *deployment("cart", "2", "n1", "n2")]
 SCRATCH = {"volumes": [{"name": "scratch", "emptyDir": {}}]}
-SURGING = [node("n1"), *deployment("cart", "2", "n1"), *deployment("run", "2", "n1", priority=9)]
+HIGH = {
+    "apiVersion": "scheduling.k8s.io/v1",
+    "kind": "PriorityClass",
+    "metadata": {"name": "high"},
+    "value": 9,
+}
+SURGING = [
+    node("n1"),
+    HIGH,
+    *deployment("cart", "2", "n1"),
+    *deployment("run", "2", "n1", priority=9, priorityClassName="high"),
+]
 
 
 @pytest.mark.parametrize(

@@ -62,7 +62,7 @@ def check(parts: Parts, folder: Path, items: list[Raw], *options: str) -> tuple[
 def test_rollout_that_takes_another_workload_down_is_unsafe() -> None:
     found = answer(shared_node(), GROWS)
 
-    assert (found.status, found.outcome) == (0, "completes")
+    assert (found.status, found.outcome) == (1, "completes")
     assert found.screen.verdict.startswith("Unsafe: ")
     assert found.screen.table == {
         "default/batch": "1 0 0 preempted, stays down",
@@ -85,9 +85,9 @@ def test_rollout_that_takes_one_of_two_pods_for_good_is_unsafe() -> None:
 
 @pytest.mark.parametrize(
     ("values", "code"),
-    [("error", 0), ("harm", 1), ("harm not-checked", 1), ("not-checked", 0), ("harm never", 0)],
+    [("error", 0), ("error harm", 1), ("error not-checked", 0), ("harm never", 0)],
 )
-def test_only_fail_on_harm_fails_for_it(values: str, code: int) -> None:
+def test_fail_on_harm_fails_for_it_even_with_fail_on_error(values: str, code: int) -> None:
     options = "".join(f" --fail-on {value}" for value in values.split())
 
     assert answer(shared_node(), GROWS + options).status == code
@@ -95,7 +95,7 @@ def test_only_fail_on_harm_fails_for_it(values: str, code: int) -> None:
 
 def test_victim_that_gets_another_node_and_own_downtime_are_no_harm() -> None:
     parts = [pool("aa"), HIGH, urgent("web", "1", "n1"), deployment("batch", "2", "n1")]
-    found = answer([*parts, urgent("db", "2", "n2")], f"{GROWS} --fail-on harm")
+    found = answer([*parts, urgent("db", "2", "n2")], f"{GROWS} --fail-on error --fail-on harm")
 
     assert found.screen.table["default/batch"] == "1 0 1 preempted, down for about 10s"
     assert (found.status, found.screen.verdict[:7], found.report["harmed"]) == (0, "Unsafe:", [])
@@ -179,10 +179,12 @@ def test_check_reports_a_changed_and_a_new_workload(
     new = urgent(name, "3", *nodes)[:1]
     status, (finding,) = check(shared_node(), tmp_path, new)
 
-    assert (status, finding["rule"], harmed(finding)) == (0, "preempts", [("batch", 1, 0)])
+    assert (status, finding["rule"], harmed(finding)) == (1, "preempts", [("batch", 1, 0)])
     assert "would leave Deployment default/batch with no Ready pod" in finding["message"]
     assert [step["code"] for fix in finding["fixes"] for step in fix["steps"]] == codes
-    assert check(shared_node(), tmp_path, new, "--fail-on=harm")[0] == 1
+    mild = "--severity=preempts=warning"
+    assert check(shared_node(), tmp_path, new, mild)[0] == 0
+    assert check(shared_node(), tmp_path, new, mild, "--fail-on=harm")[0] == 1
 
 
 def test_check_blames_only_the_rollout_that_preempts(tmp_path: Path) -> None:

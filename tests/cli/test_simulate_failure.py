@@ -117,8 +117,21 @@ def test_wrong_question_gets_one_sentence(arguments, code, said):
     ],
 )
 def test_most_was_simulated_and_one_step_more_fails(written, option, harmless, completing):
-    web, low = deployment("web", "1", "a1", priority=9), deployment("low", "3", "a2")
-    question = "simulate-upgrade", "deploy/web", *written(*NODES[:2], *web, *low), "-o", "json"
+    high = {
+        "apiVersion": "scheduling.k8s.io/v1",
+        "kind": "PriorityClass",
+        "metadata": {"name": "high"},
+        "value": 9,
+    }
+    web = deployment("web", "1", "a1", priority=9, priorityClassName="high")
+    low = deployment("low", "3", "a2")
+    question = (
+        "simulate-upgrade",
+        "deploy/web",
+        *written(*NODES[:2], high, *web, *low),
+        "-o",
+        "json",
+    )
 
     report = json.loads(ask(*question, option.format("max")).out)
 

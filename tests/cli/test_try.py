@@ -114,8 +114,9 @@ def test_harm_has_its_table_and_fails_on_request(cluster, command, line):
 
     (db,) = (each for each in report["effects"] if each["workload"]["name"] == "db")
     assert line.startswith(f"{db['before']} {db['lowest']['min']} {db['after']['min']}")
-    assert tried(cluster, command)[0] == 0
-    assert tried(cluster, command, "--fail-on", "harm")[0] == int(db["after"]["min"] < 2)
+    assert tried(cluster, command, "--fail-on=error")[0] == 0
+    code = tried(cluster, command, "--fail-on=error", "--fail-on=harm")[0]
+    assert code == int(db["after"]["min"] < 2)
 
 
 def test_deleted_workload_ends_with_no_pod(cluster):

@@ -126,7 +126,7 @@ def test_printed_patch_ends_a_surge_that_has_no_room(run, objects, name):
     command = fix["steps"][0]["command"]
 
     assert command.startswith(f"kubectl patch {name}/web ")
-    assert run("simulate-upgrade web", *after_patch(objects, command)).code == 0
+    assert run("simulate-upgrade web --fail-on error", *after_patch(objects, command)).code == 0
 
 
 @pytest.mark.parametrize(

@@ -82,7 +82,7 @@ def test_partition_keeps_its_fix_and_its_mention_beside_a_broken_budget():
 
     screen = Screen.of(output_of(items, *UPGRADE))
 
-    assert screen.verdict.startswith("Unsafe: StatefulSet default/db would be below its budget")
+    assert screen.verdict.startswith("Caution: StatefulSet default/db would be below its budget")
     (fix,) = screen.fixes
     assert '"partition":0' in fix.commands[0]
     assert "the same drop in Ready pods" in fix.rows["Harm"]

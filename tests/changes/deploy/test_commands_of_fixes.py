@@ -220,7 +220,8 @@ def test_resource_that_owns_a_pod_is_not_said_to_be_missing():
     patch = """kubectl patch cluster.postgresql.cnpg.io/NAME -n db --type=merge -p '{"spec":{}}'"""
 
     assert verdict(tried_on(file, patch.replace("NAME", "pg"))) == "not-checked"
-    assert verdict(tried_on(file, patch.replace("NAME", "other"))) == "refused"
+    # The pods show that the file lacks this kind, so it may lack another one too.
+    assert verdict(tried_on(file, patch.replace("NAME", "other"))) == "not-checked"
 
 
 @pytest.mark.parametrize(

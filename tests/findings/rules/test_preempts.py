@@ -37,6 +37,6 @@ def test_details_name_the_victims_and_the_violated_budgets() -> None:
     )
     (finding,) = report(snapshot, new).findings
 
-    assert finding.severity is Severity.WARNING
+    assert finding.severity is Severity.ERROR
     assert finding.details == (Mentions("prod/low on a"),)
     assert finding.notes == (Mentions("Harm", "Budget low"), Mentions("prod/low", "0 at the end"))

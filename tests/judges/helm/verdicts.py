@@ -66,7 +66,14 @@ def commands(record: Raw, folder: Path) -> dict[str, tuple[str, ...]]:
     }
 
 
-OTHER_RULES = {"risk", "preempts", "no-endpoints", "claim-deleted", "rollout-at-risk"}
+OTHER_RULES = {
+    "risk",
+    "preempts",
+    "no-endpoints",
+    "claim-deleted",
+    "rollout-at-risk",
+    "steals-slot",
+}
 """Their errors do not say that the upgrade fails: they are about harm, or the outcome at-risk."""
 
 

@@ -19,6 +19,7 @@ NOT_SAVED = {
     "deployment.kubernetes.io/revision-history": "the order of revisions shows a single rollback",
     "kubectl.kubernetes.io/last-applied-configuration": "it may hold secrets; its paths are saved",
     "kubernetes.io/limit-ranger": "it is a message; the LimitRange is compared instead",
+    "kustomize.toolkit.fluxcd.io/decrypt": "it is read from manifests",
     "scheduler.alpha.kubernetes.io/preferAvoidPods": "it holds messages; only `legacy` reads it",
 }
 """The annotations of other tools that are read but not saved, each with the reason."""

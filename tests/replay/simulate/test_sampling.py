@@ -18,5 +18,5 @@ def test_a_workload_beyond_the_limit_of_pods_is_simulated_in_few_orders(tmp_path
         answer = ask("check", str(saved(tmp_path, huge)), *cluster)
 
     assert "error[unschedulable]" in answer.out
-    assert "warning[preempts]" in answer.out
+    assert "error[preempts]" in answer.out
     assert 1 < max(len(call.args[0]) for call in joined.call_args_list) <= 3

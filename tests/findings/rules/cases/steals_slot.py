@@ -20,18 +20,18 @@ CASES: dict[str, Case] = {
                 "Deployment x takes its place",
             ),
             (
+                "steals-slot",
+                "Deployment prod/x",
+                "Deployment prod/x would take the room that the rollout of StatefulSet prod/db "
+                "frees",
+            ),
+            (
                 "unschedulable",
                 "Deployment prod/x",
                 (
                     "the only pod of Deployment prod/x would not get a node: "
                     "both nodes have too little free cpu"
                 ),
-            ),
-            (
-                "steals-slot",
-                "Deployment prod/x",
-                "Deployment prod/x would take the room that the rollout of StatefulSet prod/db "
-                "frees",
             ),
         ],
     ),
