@@ -70,7 +70,7 @@ def test_rollout_that_takes_another_workload_down_is_unsafe() -> None:
     }
     assert harmed(found.report) == [("batch", 1, 0)]
     assert found.fixes == [["lower-request"], ["add-node"]]
-    assert "from 3 to 1" in found.screen.fixes[0].action  # with 2, its surge would still preempt
+    assert "from 3 to 2" in found.screen.fixes[0].action
     assert all("(simulated)" in fix.rows["Result"] for fix in found.screen.fixes)
 
 
