@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import json
+import re
 import shlex
 import time
 from collections.abc import Iterator
@@ -135,9 +136,8 @@ def test_custom_kinds_are_read_saved_patched_and_missed(
     for target in (*STUCK, ADVANCED, "cluster/db/pg"):
         for command in (("why",), ("simulate-upgrade", "--no-fixes", "--no-new-pods")):
             now, then = ask(*command, target, *live), ask(*command, target, "-f", str(saved))
-            assert now == then._replace(
-                out=then.out.replace("from saved.json", "from context test")
-            )
+            out = re.sub(r"from saved\.json, saved on .+? UTC", "from context test", then.out)
+            assert now == then._replace(out=out)
 
     for target, (item, *_) in STUCK.items():
         fixes = json.loads(ask("simulate-upgrade", target, "-o=json", *live).out)["fixes"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import sys
 from pathlib import Path
 
@@ -41,6 +42,7 @@ def test_live_answers_equal_the_answers_from_a_snapshot(
         ask("snapshot", file, "--kubeconfig", str(control_plane.kubeconfig))
         live = answers(loaded.pod, "--kubeconfig", str(control_plane.kubeconfig))
 
-    from_file = [text.replace("context test", "snapshot.json") for text in live]
-    assert from_file == answers(loaded.pod, "-f", file)
+    saved = answers(loaded.pod, "-f", file)
+    source = re.compile(r"snapshot\.json, saved on .+? UTC")
+    assert [source.sub("context test", text) for text in saved] == live
     assert loaded.pod in live[1]
