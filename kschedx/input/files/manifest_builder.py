@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-import msgspec
-
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
@@ -23,6 +21,7 @@ from kschedx.input.files.other_resources import OtherResource
 from kschedx.input.files.unrendered import VARIABLE
 from kschedx.model.api.convert import WrongTypeError
 from kschedx.model.api.core import ServiceAccount
+from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.webhooks import (
@@ -202,7 +201,7 @@ def _refuse_template(item: Object, source: Source) -> None:
 
     A quoted placeholder is valid YAML. Annotations are exempt, as other tools keep templates there.
     """
-    for text in _strings_in(msgspec.to_builtins(item)):
+    for text in _strings_in(as_document(item)):
         if "{{" in text:
             raise KschedxError(
                 "template-not-rendered",

@@ -9,6 +9,7 @@ from typing import Any, TypeVar, cast
 
 import msgspec
 
+from kschedx.model.api.facts import NO_FACTS, ObjectFacts
 from kschedx.model.api.meta import Struct
 
 T = TypeVar("T")
@@ -37,6 +38,8 @@ def three_way_merge(before: T, after: T, current: T) -> T:
 def _merge(before: Any, after: Any, current: Any) -> Any:
     if isinstance(current, Struct) and isinstance(after, Struct):
         return _merge_structs(before, after, current)
+    if isinstance(current, ObjectFacts):
+        return _merge_facts(before, after, current)
     if isinstance(current, dict):
         return _merge_maps(before, after, current)
     if isinstance(current, tuple):
@@ -51,6 +54,17 @@ def _merge_structs(before: Any, after: Struct, current: Struct) -> Struct:
     field_versions = zip(*map(msgspec.structs.astuple, (before, after, current)), strict=True)
     merged_values = (three_way_merge(*versions) for versions in field_versions)
     return struct_type(**dict(zip(current.__struct_fields__, merged_values, strict=True)))
+
+
+def _merge_facts(before: ObjectFacts, after: ObjectFacts, current: ObjectFacts) -> ObjectFacts:
+    """Return `current` with each fact that the change has set or removed, as a whole."""
+    changed = {
+        name: value
+        for name, value in msgspec.structs.asdict(after).items()
+        if value != getattr(before, name)
+    }
+    merged = msgspec.structs.replace(current, **changed)
+    return NO_FACTS if merged == NO_FACTS else merged
 
 
 def _merge_maps(before: Any, after: Any, current: dict[Any, Any]) -> dict[Any, Any]:

@@ -17,6 +17,7 @@ import msgspec
 import msgspec.inspect as types
 
 from kschedx.base.record import Record
+from kschedx.model.api.facts import FACTS_KEY
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.numbers import MAX_INT32
 from kschedx.model.api.quantity import bare_suffix_as_zero, is_quantity
@@ -90,10 +91,12 @@ def type_info(cls: Any) -> types.Type:
 
 @cache
 def field_types(cls: Any) -> Mapping[str, types.Type]:
-    """Return the types of a struct's fields, by their names in JSON."""
+    """Return the types of a struct's fields, by their names in JSON. Facts are no field."""
     info = type_info(cls)
     assert isinstance(info, types.StructType)
-    return {field.encode_name: field.type for field in info.fields}
+    return {
+        field.encode_name: field.type for field in info.fields if field.encode_name != FACTS_KEY
+    }
 
 
 def type_has_field(cls: Any, pointer: str) -> bool:

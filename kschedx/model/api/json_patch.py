@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
+from kschedx.model.api.facts import FACTS_KEY
 from kschedx.model.api.meta import Struct
 
 Operation = Mapping[str, Any]
@@ -28,8 +29,28 @@ def json_patch(before: Struct, after: Struct, path: str = "") -> tuple[Operation
 
 
 def as_document(value: Struct) -> Any:
-    """Return an API value as plain JSON data."""
-    return msgspec.json.decode(msgspec.json.encode(value))
+    """Return an API value as plain JSON data, without the facts that kschedx knows about it."""
+    text = msgspec.json.encode(value)
+    document = msgspec.json.decode(text)
+    if FACTS_KEY.encode() in text:
+        document.pop(FACTS_KEY, None)  # the value may itself be an ObjectMeta
+        _remove_facts(document)
+    return document
+
+
+def _remove_facts(document: Any) -> None:
+    """Remove the facts from all metadata in a document, and metadata that has nothing else."""
+    if isinstance(document, list):
+        for item in document:
+            _remove_facts(item)
+    elif isinstance(document, dict):
+        for key, value in list(document.items()):
+            if isinstance(value, dict) and isinstance(value.get(FACTS_KEY), dict):
+                del value[FACTS_KEY]
+                if not value:
+                    del document[key]
+            else:
+                _remove_facts(value)
 
 
 def diff_documents(before: Any, after: Any, path: str = "") -> Iterator[Operation]:

@@ -8,15 +8,21 @@ Differences: only fields that affect scheduling; unknown fields are ignored.
 """
 
 from functools import lru_cache
-from typing import ClassVar, Final
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol, TypeVar
 
 import msgspec
 
+from kschedx.model.api.facts import FACTS_KEY, NO_FACTS, ObjectFacts, Undecodable
 from kschedx.model.api.numbers import Int32, Int64
 
 IntOrString = Int32 | str
 StringMap = dict[str, str]
 DEFAULT_NAMESPACE: Final = "default"
+
+if TYPE_CHECKING:
+    _Facts = ObjectFacts
+else:
+    _Facts = Undecodable  # what msgspec sees, so that no input can set a fact
 
 
 class Struct(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True, gc=False):
@@ -80,6 +86,8 @@ class ObjectMeta(Struct, frozen=True):
     generate_name: str = ""
     generation: Int64 = 0
     resource_version: str = ""
+    facts: _Facts = msgspec.field(default=NO_FACTS, name=FACTS_KEY)
+    """What kschedx knows about the object. Set it with `with_facts`."""
 
     @property
     def controller(self) -> OwnerReference | None:
@@ -92,6 +100,31 @@ class ObjectMeta(Struct, frozen=True):
                 kind = kind_name(owner.api_version, owner.kind)
                 return owner if kind == owner.kind else msgspec.structs.replace(owner, kind=kind)
         return None
+
+
+class HasMetadata(Protocol):
+    """An object or a pod template."""
+
+    @property
+    def metadata(self) -> ObjectMeta: ...
+
+
+M = TypeVar("M", bound=HasMetadata)
+
+
+def with_facts(item: M, facts: ObjectFacts | None = None, /, **changes: Any) -> M:
+    """Return a copy with some facts changed, as in `with_facts(template, is_draft=True)`.
+
+    If `facts` is given, it first replaces all that the item had.
+    """
+    facts = msgspec.structs.replace(item.metadata.facts if facts is None else facts, **changes)
+    if facts == item.metadata.facts:
+        return item
+    # msgspec omits a default only if it is the very same value.
+    metadata = msgspec.structs.replace(
+        item.metadata, facts=NO_FACTS if facts == NO_FACTS else facts
+    )
+    return msgspec.structs.replace(item, metadata=metadata)  # type: ignore[type-var]
 
 
 class LabelSelectorRequirement(Struct, frozen=True):

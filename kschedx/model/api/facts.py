@@ -1,0 +1,38 @@
+"""What kschedx knows about an object beyond its Kubernetes fields.
+
+For example, a pod template may be a draft whose image a CI pipeline still fills in. Such a fact
+travels with its object in `metadata.facts`. It is no part of the Kubernetes object: no manifest or
+cluster can set it, and `as_document` leaves it out.
+
+Facts count when objects are compared or hashed, so a template with other facts is another revision.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from kschedx.base.record import Record
+
+FACTS_KEY: Final = "(facts)"
+"""The key under which msgspec encodes the facts. No Kubernetes field or label has such a name."""
+
+
+class Undecodable:
+    """A type of field that msgspec refuses to fill from JSON or YAML, and does not look into."""
+
+    __slots__ = ()
+
+
+class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
+    """The facts about one object or pod template. A default means that the fact does not apply."""
+
+    # Facts that a snapshot file saves.
+
+    # Facts that last for one run.
+
+    is_draft: bool = False
+    """Whether a CI pipeline may still fill in the image and the references of this template."""
+
+
+NO_FACTS: Final = ObjectFacts()
+"""The facts of most objects. All of them share this one value."""
