@@ -1,10 +1,12 @@
 """The API type HorizontalPodAutoscaler.
 
 An autoscaler matters to kschedx in two ways. It overwrites the number of replicas that a user sets.
-And if it scales on utilization, a lower request makes it add replicas.
+And if it scales on utilization, a lower request makes it add replicas, and a missing one stops it.
 
-Upstream: api/autoscaling/v1 and v2 (v1.35.4), which share these fields except `metrics`.
+Upstream: api/autoscaling/v1 and v2 (v1.35.4), which share these fields except for the metrics.
 """
+
+import msgspec
 
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.numbers import Int32
@@ -28,6 +30,8 @@ class MetricTarget(Struct, frozen=True):
 class ResourceMetric(Struct, frozen=True):
     name: str = ""
     target: MetricTarget = MetricTarget()
+    container: str = ""
+    """The container of a `containerResource` metric. Older snapshot files lack it."""
 
 
 class MetricSpec(Struct, frozen=True):
@@ -40,6 +44,10 @@ class AutoscalerSpec(Struct, frozen=True):
     min_replicas: Int32 | None = None
     max_replicas: Int32 = 0
     metrics: tuple[MetricSpec, ...] = ()
+    target_cpu_percent: Int32 | None = msgspec.field(
+        name="targetCPUUtilizationPercentage", default=None
+    )
+    """The field that autoscaling/v1 has in place of `metrics`."""
 
 
 class HorizontalPodAutoscaler(Object, frozen=True, kw_only=True):

@@ -90,6 +90,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     TextCategory.CONTAINER: """
         Container.name ContainerExtendedResourceRequest.container_name ContainerStatus.name
         ContainerPolicy.container_name ContainerRecommendation.container_name ContainerMetrics.name
+        ResourceMetric.container
     """,
     TextCategory.COUNTS: "PodGroupSpec.min_task_member",
     TextCategory.DISK: """

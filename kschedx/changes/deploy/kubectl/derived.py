@@ -9,7 +9,7 @@ Upstream: kubectl pkg/cmd/{autoscale,create,expose} (v0.35.4).
 """
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
@@ -85,14 +85,12 @@ def job_from_cron_job(call: KubectlCall) -> Derive:
 
 
 def parse_autoscale(call: KubectlCall) -> Derive:
-    """Return the function that builds the HorizontalPodAutoscaler of `kubectl autoscale`.
-
-    Its metrics are left out, because the load is not simulated.
-    """
+    """Return the function that builds the HorizontalPodAutoscaler of `kubectl autoscale`."""
     min_replicas = call.flag_number("min", -1)
     max_replicas = call.flag_number("max", -1)
     if max_replicas < max(min_replicas, 1):
         raise UnreadableError("kubectl autoscale needs --max with at least 1 and at least --min")
+    metrics = list(_metrics_of(call))
 
     def derive(item: Object, server: ScriptServer) -> Value:
         if not isinstance(item, Scalable):
@@ -106,11 +104,31 @@ def parse_autoscale(call: KubectlCall) -> Derive:
             "scaleTargetRef": target,
             "minReplicas": max(min_replicas, 1),
             "maxReplicas": max_replicas,
+            **({"metrics": metrics} if metrics else {}),
         }
         metadata = {"name": call.flag_text("name", item.name)}
         return _manifest("autoscaling/v2", "HorizontalPodAutoscaler", metadata, spec)
 
     return derive
+
+
+def _metrics_of(call: KubectlCall) -> Iterator[Value]:
+    """Yield the metrics that the flags of `kubectl autoscale` ask for, as in `--cpu=70%`."""
+    percent = call.flag_number("cpu-percent", -1)
+    cpu = call.flag_text("cpu", f"{percent}%" if percent > 0 else "")
+    for name, text, default_unit in (("cpu", cpu, "m"), ("memory", call.flag_text("memory"), "Mi")):
+        if not text:
+            continue
+        number = text.removesuffix("%")
+        target: Value
+        if number == text:
+            amount = text + default_unit if text.isdecimal() else text
+            target = {"type": "AverageValue", "averageValue": amount}
+        elif number.isdecimal():
+            target = {"type": "Utilization", "averageUtilization": int(number)}
+        else:
+            raise UnreadableError(f"--{name} must be a whole percentage or a quantity")
+        yield {"type": "Resource", "resource": {"name": name, "target": target}}
 
 
 def parse_expose(call: KubectlCall) -> Derive:
