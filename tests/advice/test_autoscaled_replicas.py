@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kschedx.model.cluster.workloads.scaler_measures import Measure
+from kschedx.model.api.saved_facts import Measure
 from tests.advice.objects import metrics, namespaced
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment, node

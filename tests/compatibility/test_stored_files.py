@@ -11,6 +11,7 @@ import pytest
 
 from kschedx.cli.main import run
 from kschedx.input.files.load import read_files
+from kschedx.input.files.saved_annotations import facts_to_annotations
 from kschedx.model.api.pod import _IMPLIED_BY_READY
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.ecosystem.tool_options import ARGO_CD_FORCE
@@ -91,7 +92,7 @@ def test_old_snapshot_is_read_without_loss(name: str, capsys: pytest.CaptureFixt
 
     written = content((item["kind"], as_rules_read_it(item)) for item in items)
     read = content(
-        (kind.__name__, json.loads(msgspec.json.encode(item)))
+        (kind.__name__, json.loads(msgspec.json.encode(facts_to_annotations(item))))
         for kind, by_key in opened.items()
         for item in by_key.values()
     )

@@ -19,13 +19,14 @@ from kschedx.diagnosis.history.period import Period
 from kschedx.diagnosis.rejections.funnel import FunnelStage, stage_of
 from kschedx.model.api.node import UNSCHEDULABLE, Node, Taint
 from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
+from kschedx.model.api.saved_facts import ManagerWrite
 from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.scheduling.placement import untolerated_taints
 from kschedx.model.cluster.storage.claims import bound_volumes
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.taints import TROUBLES, UNHEALTHY, is_startup_taint
-from kschedx.model.snapshot.managed_fields import ManagerWrite, added_taint_field, later_writes_of
+from kschedx.model.snapshot.managed_fields import added_taint_field
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.claims import VolumeInOtherZone, VolumeOutOfReach
 
@@ -223,7 +224,7 @@ def _for_any_number(words: str) -> tuple[str, str]:
 
 def _write_of(node: Node, path: str) -> ManagerWrite | None:
     """Return the write of a node's field since the node joined the cluster; None if none shows."""
-    return next((write for write in later_writes_of(node) if path in write.fields), None)
+    return next((write for write in node.metadata.facts.later_writes if path in write.fields), None)
 
 
 def _if_only_field(write: ManagerWrite | None) -> ManagerWrite | None:

@@ -23,11 +23,12 @@ from kschedx.diagnosis.history.template_words import (
 )
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Container, Pod, PodTemplate, ResourceRequirements
+from kschedx.model.api.saved_facts import ReplicaGrowth
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.clock import seconds_between
-from kschedx.model.cluster.history.growth import ReplicaGrowth, ScalingHistory
+from kschedx.model.cluster.history.growth import ScalingHistory
 from kschedx.model.cluster.history.scaling_events import SAME_STEP_SECONDS, scaling_steps
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.mutation import containers_of

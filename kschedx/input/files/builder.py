@@ -22,9 +22,9 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names, printable
-from kschedx.input.files import tables
 from kschedx.input.files.limits import ByteBudget
 from kschedx.input.files.old_versions import to_current_version
+from kschedx.input.files.saved_annotations import SAVED_KEYS, annotations_to_facts
 from kschedx.model.api.convert import WrongTypeError, convert, keep_string_spellings
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object, ObjectMeta
 from kschedx.model.api.metrics import PodMetrics
@@ -73,8 +73,8 @@ _MAY_AFFECT_SCHEDULING: Final = lazy_compile(
 
 If no skipped kind matches, the note about skipped objects counts as minor.
 """
-_KSCHEDX_ANNOTATION: Final = lazy_compile(r"kschedx\.io/")
-"""Pattern for the keys of kschedx's own annotations.
+_OWN_PREFIX: Final = lazy_compile(r"kschedx\.io/")
+"""Pattern for kschedx's own API versions, and the keys of its annotations.
 
 If a List has such an annotation, kschedx saved it. The objects in that List then lack some of their
 fields.
@@ -203,7 +203,7 @@ class SnapshotBuilder:
         """
         annotations = metadata.get("annotations") if isinstance(metadata, dict) else None
         list_annotations = annotations if isinstance(annotations, dict) else {}
-        self._in_saved_list = any(map(_KSCHEDX_ANNOTATION.match, list_annotations))
+        self._in_saved_list = any(map(_OWN_PREFIX.match, list_annotations))
         for key in LIST_ANNOTATIONS:
             if isinstance(list_annotations.get(key), str):
                 self._annotations[key] = list_annotations[key]
@@ -229,6 +229,10 @@ class SnapshotBuilder:
         metadata = self._with_name_and_namespace(kind, metadata, source)
         if metadata is not item.metadata:
             item = replace(item, metadata=metadata)
+        has_saved_facts = metadata.annotations and not SAVED_KEYS.isdisjoint(metadata.annotations)
+        # A manifest or a live object cannot set facts. A snapshot may have lost its List, as by jq.
+        if has_saved_facts and (self.reads_dumps or self._in_saved_list):
+            item = annotations_to_facts(item, source)
         if kind.type in MANAGED_FIELDS_SUMMARIZERS and original:
             # Typed objects have no managedFields, so copy what is needed of them.
             item = MANAGED_FIELDS_SUMMARIZERS[kind.type](item, original)
@@ -342,8 +346,12 @@ class SnapshotBuilder:
 
         `api_version` and `name` are the apiVersion and the kind that `table` states.
         """
-        kind = tables.KINDS.get(name) if api_version.startswith(tables.GROUP) else None
-        if kind is None or self.table_limit is None:
+        if self.table_limit is None or not _OWN_PREFIX.match(api_version):
+            return False
+        from kschedx.input.files import tables  # only large snapshots have tables
+
+        kind = tables.KINDS.get(name)
+        if kind is None:
             return False
         for item in tables.decode_table(kind, table, self.table_limit, source.file):
             self.add(kind, item, source, original=b"")  # a table has no originals

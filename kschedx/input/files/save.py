@@ -24,6 +24,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import printable_json
 from kschedx.input.files import tables
+from kschedx.input.files.saved_annotations import facts_to_annotations
 from kschedx.input.redact import public_words
 from kschedx.model.api.node import Node, shorten_image_digest
 from kschedx.model.api.storage import StorageClass
@@ -141,7 +142,7 @@ def _encode_items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
     """Yield the JSON of each item of the List."""
     encode = msgspec.json.Encoder().encode
     for kind in kinds.ALL:
-        items = snapshot.all(kind.type).values()
+        items = list(map(facts_to_annotations, snapshot.all(kind.type).values()))
         if with_tables and items and kind in tables.KINDS.values():
             yield tables.encode_table(kind, items)
         else:

@@ -28,8 +28,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 
-GROUP: Final = "kschedx.io/"
-API_VERSION: Final = f"{GROUP}v1"
+API_VERSION: Final = "kschedx.io/v1"
 KINDS: Final = {"PodTable": BY_TYPE[Pod], "NodeTable": BY_TYPE[Node]}
 """Maps the name of each table kind, such as "PodTable", to the Kind of its objects."""
 

@@ -31,6 +31,7 @@ from kschedx.input.redact.pseudonyms import (
     StringVisitor,
 )
 from kschedx.model.api.core import ConfigMap, ServiceAccount
+from kschedx.model.api.facts import NO_FACTS
 from kschedx.model.api.label_syntax import label_key_error
 from kschedx.model.api.lease import Lease
 from kschedx.model.api.meta import Object, StringMap
@@ -231,6 +232,7 @@ _REDACTORS: Final[Mapping[TextCategory, Callable[[StringVisitor, Any], Any]]] = 
     TextCategory.EXPRESSION: lambda names, expression: selectors.redact_expression(
         expression, names.word, lambda text: _redact_cel_literal(names, text)
     ),
+    TextCategory.FACTS: lambda names, facts: NO_FACTS,
     TextCategory.FLAVORS: lambda names, flavors: {
         _redact_resource(names, resource): names.text(name, "name")
         for resource, name in flavors.items()

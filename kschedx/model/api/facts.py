@@ -9,9 +9,18 @@ Facts count when objects are compared or hashed, so a template with other facts 
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import Record
+
+if TYPE_CHECKING:
+    from kschedx.model.api.saved_facts import (
+        LastChange,
+        ManagerWrite,
+        ReplicaGrowth,
+        ScalerStatus,
+        ScalingStep,
+    )
 
 FACTS_KEY: Final = "(facts)"
 """The key under which msgspec encodes the facts. No Kubernetes field or label has such a name."""
@@ -27,6 +36,19 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
     """The facts about one object or pod template. A default means that the fact does not apply."""
 
     # Facts that a snapshot file saves.
+    growth: ReplicaGrowth | None = None
+    """The last rise in a workload's replicas that is shown by other traces than events."""
+    scaling_steps: tuple[ScalingStep, ...] = ()
+    """The scaling events of a Deployment, whose text a snapshot file lacks."""
+    last_change: LastChange | None = None
+    """The last change of the limits in a ResourceQuota, a LimitRange or a namespace."""
+    scaler_status: ScalerStatus | None = None
+    """The metrics of a HorizontalPodAutoscaler, and when it last scaled."""
+    later_writes: tuple[ManagerWrite, ...] = ()
+    """The writes of a node's labels, taints or cordon since it has joined the cluster.
+
+    An empty string in a write's `fields` means that the manager also owns other fields.
+    """
 
     # Facts that last for one run.
 

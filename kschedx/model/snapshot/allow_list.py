@@ -18,6 +18,7 @@ import msgspec.inspect as types
 from kschedx.base.credentials import without_credentials
 from kschedx.base.record import replace
 from kschedx.model.api.cluster_autoscaler import DAEMON_POD_ANNOTATION, SCALE_UP_DELAY_ANNOTATION
+from kschedx.model.api.facts import NO_FACTS
 from kschedx.model.api.meta import StringMap, Struct
 from kschedx.model.api.optional import (
     ELASTIC_JOB_ANNOTATION,
@@ -105,6 +106,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
         ResourceSliceSpec.driver StorageClass.provisioner VolumeAttachmentSpec.attacher
     """,
     TextCategory.EXPRESSION: "CELDeviceSelector.expression DeviceDerivedAttribute.expression",
+    TextCategory.FACTS: "ObjectMeta.facts",
     TextCategory.FLAVORS: "PodSetAssignment.flavors",
     TextCategory.GATES: "KueueSettings.feature_gates",
     TextCategory.GENERATED_NAME: "ObjectMeta.generate_name",
@@ -443,7 +445,7 @@ class Rewriter:
         if isinstance(info, types.DictType) and isinstance(info.value_type, types.StructType):
             convert_key = self._conversions.get(FIELD_CATEGORIES[field]) or (lambda key: key)
             return lambda items: {convert_key(key): self(item) for key, item in items.items()}
-        if isinstance(info, types.StrType | types.DictType):
+        if isinstance(info, types.StrType | types.DictType | types.CustomType):
             return self._conversions.get(FIELD_CATEGORIES[field])
         if isinstance(info, types.StructType):
             # A few nested objects, such as a pod's conditions, have a category as a whole.
@@ -569,6 +571,7 @@ def _allowed_policy(spec: ValidatingPolicySpec) -> ValidatingPolicySpec:
 _ALLOW_LIST_CONVERSIONS: Final[Mapping[TextCategory, Conversion]] = {
     TextCategory.ANNOTATIONS: _allowed_annotations,
     TextCategory.CONFIGURATION: _allowed_configuration,
+    TextCategory.FACTS: lambda facts: NO_FACTS,
     TextCategory.MESSAGE: lambda message: "",
     TextCategory.PHRASES: only_phrases,
     TextCategory.POD_CONDITION: _allowed_condition,

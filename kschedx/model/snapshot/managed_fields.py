@@ -16,10 +16,11 @@ import msgspec
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object, Struct, with_facts
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import LimitRange
-from kschedx.model.snapshot.snapshot import Original, decode_annotation, with_annotation
+from kschedx.model.api.saved_facts import ManagerWrite
+from kschedx.model.snapshot.snapshot import Original, with_annotation
 
 NODE_WRITERS: Final = "kschedx.io/written-by"
 """A node's annotation with entries "DOMAIN=MANAGER", separated by commas.
@@ -29,8 +30,6 @@ key begins with "example.com/".
 """
 WRITTEN_AT: Final = "kschedx.io/written-at"
 """A LimitRange's annotation with the time of its last change."""
-LATER_WRITES: Final = "kschedx.io/later-writes"
-"""A node's annotation with the `ManagerWrite`s since it has joined the cluster, as JSON."""
 _SCHEDULING_FIELDS: Final = ("spec.unschedulable", "spec.taints")
 """The fields of a node's spec that affect scheduling."""
 _JOINING_PERIOD: Final = timedelta(seconds=20)
@@ -40,17 +39,6 @@ _GENERIC_MANAGERS: Final = ("kube", "Go-http-client")
 """Prefixes of the field managers that identify no add-on: Kubernetes' own, and Go's default."""
 _PLAIN_NAME: Final = lazy_compile(r"[a-z0-9][a-z0-9.-]{0,62}")
 """Pattern of a plain name. A manager or a domain with any other text is not kept."""
-
-
-class ManagerWrite(Struct, frozen=True):
-    """The last write of one field manager."""
-
-    manager: str
-    """The manager's name; empty if it is unknown, as for a taint, or is no plain name."""
-    time: str
-    """The time of its last write of any of its fields."""
-    fields: tuple[str, ...] = ()
-    """The fields that it owns, such as "spec.taints" or "metadata.labels.pool"."""
 
 
 # The following structs declare the few fields that are decoded from an original.
@@ -147,10 +135,10 @@ def _with_last_write(item: Object, original: Original | msgspec.Raw) -> Object:
 
 
 def _with_writers(node: Object, original: Original | msgspec.Raw) -> Object:
-    """Return the node with the annotations LATER_WRITES and NODE_WRITERS, unless they are empty."""
+    """Return the node with its later writes, and the managers that write its labels."""
     decoded = _decode_original(original)
     if writes := tuple(_writes_since_joining(node, decoded)):
-        node = with_annotation(node, LATER_WRITES, writes)
+        node = with_facts(node, later_writes=writes)
     writers: set[str] = set()
     for entry in decoded.metadata.managed_fields:
         if entry.manager.startswith(_GENERIC_MANAGERS) or not _PLAIN_NAME.fullmatch(entry.manager):
@@ -191,16 +179,6 @@ def _is_after_joining(time: str, node: Object) -> bool:
         return datetime.fromisoformat(time) - created > _JOINING_PERIOD
     except (ValueError, TypeError):
         return False
-
-
-def later_writes_of(node: Object) -> tuple[ManagerWrite, ...]:
-    """Return the writes of a node's labels, taints or cordon since it has joined the cluster.
-
-    An empty string in a write's `fields` means that the manager also owns other fields.
-    """
-    if LATER_WRITES not in node.metadata.annotations:
-        return ()
-    return decode_annotation(node, LATER_WRITES, tuple[ManagerWrite, ...]) or ()
 
 
 MANAGED_FIELDS_SUMMARIZERS: Final[

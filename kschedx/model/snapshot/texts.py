@@ -34,6 +34,8 @@ class TextCategory(Enum):
     """A comma-separated list of driver names."""
     EXPRESSION = "expression"
     """A CEL expression, such as a device selector."""
+    FACTS = "facts"
+    """The `ObjectFacts` of an object, as a whole."""
     FLAVORS = "flavors"
     """A map from resource names to the names of Kueue's flavors."""
     GATES = "gates"

@@ -37,7 +37,7 @@ def fields_with_text() -> Iterator[str]:
 
 def test_every_field_with_text_is_listed() -> None:
     """A new field: say in allow_list.py what it holds, or leave it out of the type."""
-    whole_objects = {"PodStatus.conditions", "ValidatingAdmissionPolicy.spec"}
+    whole_objects = {"ObjectMeta.facts", "PodStatus.conditions", "ValidatingAdmissionPolicy.spec"}
     assert set(fields_with_text()) == FIELD_CATEGORIES.keys() - whole_objects
 
 

@@ -13,14 +13,14 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import parse_integer
+from kschedx.model.api.saved_facts import ReplicaGrowth, ScalingStep
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.history.scaling_events import (
     SAME_STEP_SECONDS,
-    ScalingStep,
     steps_to_current_replicas,
 )
 from kschedx.model.cluster.wording.references import ObjectIdentity
@@ -33,26 +33,12 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import writes_in
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
-GROWTH_ANNOTATION: Final = "kschedx.io/growth"
-"""The annotation in which a saved snapshot keeps a workload's `ReplicaGrowth`."""
 _DESIRED_REPLICAS: Final = "deployment.kubernetes.io/desired-replicas"
 """The annotation in which a ReplicaSet keeps the replicas of its Deployment."""
 _CLOCK_SKEW_SECONDS: Final = 1
 """By how much a pod may seem older than the write that has caused it."""
 _BURST_SECONDS: Final = 300
 """Within this time, an autoscaler takes its steps, and a StatefulSet starts its pods in order."""
-
-
-class ReplicaGrowth(Struct, frozen=True):
-    """The last rise in the replicas of one workload."""
-
-    before: int
-    """The earlier number of replicas."""
-    at: str
-    """The time of the rise. Unless `is_time_certain`, the rise may have been earlier."""
-    is_time_certain: bool = True
-    is_count_certain: bool = True
-    """False if the workload may have had even fewer replicas."""
 
 
 class ScalingHistory(Record, dict=True):
@@ -117,8 +103,8 @@ class ScalingHistory(Record, dict=True):
         if not self._may_have_grown:
             return None
         if not self.snapshot.has_all_fields(self.workload):
-            # A saved snapshot lacks the traces, and has the result in an annotation.
-            return decode_annotation(self.workload, GROWTH_ANNOTATION, ReplicaGrowth)
+            # A saved snapshot lacks the traces, and has only the result.
+            return self.workload.metadata.facts.growth
         recorded = self._recorded_replicas
         creation_times = self._creation_times
         if not all(creation_times):

@@ -11,17 +11,16 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.quantity import Quantity, is_quantity, to_nano
+from kschedx.model.api.saved_facts import LastChange, ManagerWrite
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.managed_fields import ManagerWrite, writes_in
+from kschedx.model.snapshot.managed_fields import writes_in
 from kschedx.model.snapshot.snapshot import Original, Snapshot, decode_annotation
 
-LAST_CHANGE_ANNOTATION: Final = "kschedx.io/last-change"
-"""The annotation in which a saved snapshot keeps an object's `LastChange`."""
 _LIMITING_FIELDS: Final[Mapping[type[Object], str]] = {
     ResourceQuota: "spec.hard",
     LimitRange: "spec.limits",
@@ -31,26 +30,12 @@ _LIMITING_FIELDS: Final[Mapping[type[Object], str]] = {
 LIMITING_KINDS: Final = tuple(_LIMITING_FIELDS)
 
 
-class LastChange(Struct, frozen=True):
-    """The last change of an object's limiting fields, such as a quota's `spec.hard`."""
-
-    write: ManagerWrite | None = None
-    """The last write of the limiting fields; None if managedFields show none after the creation."""
-    is_time_certain: bool = False
-    """Whether the limiting fields were certainly written at the time of `write`.
-
-    managedFields have one time per field manager, so the manager must own no other field.
-    """
-    hard: dict[str, Quantity] = {}  # noqa: RUF012 - msgspec copies it
-    """The amounts of a quota in its last applied manifest, where they differ from today's."""
-
-
 def last_change_of(item: Object, snapshot: Snapshot) -> LastChange:
     """Return what an object shows of the last change of its limits; empty if it shows nothing."""
     original = snapshot.original_as_read(item)
     if original is None:
-        # A saved snapshot has no managedFields, and keeps the result in an annotation.
-        return decode_annotation(item, LAST_CHANGE_ANNOTATION, LastChange) or LastChange()
+        # A saved snapshot has no managedFields, and keeps only the result.
+        return item.metadata.facts.last_change or LastChange()
     prefix = _LIMITING_FIELDS[type(item)]
     created = item.metadata.creation_timestamp or ""
     changes = (write for write in _writes_of_fields(original, prefix) if write.time > created)

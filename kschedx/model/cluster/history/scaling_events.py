@@ -8,16 +8,14 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.api.meta import Struct
+from kschedx.model.api.saved_facts import ScalingStep
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.status.events import events_of
 from kschedx.model.cluster.workloads.revisions import revisions_of
 from kschedx.model.snapshot.events import SCALING
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
-SCALING_STEPS_ANNOTATION: Final = "kschedx.io/scaling-steps"
-"""The annotation in which a saved snapshot keeps the steps, as it drops the text of the events."""
 SAME_STEP_SECONDS: Final = 10
 """Within this time, a controller makes the writes of one step, and creates its pods."""
 _SCALED_MESSAGE: Final = lazy_compile(
@@ -27,19 +25,9 @@ _SCALED_MESSAGE: Final = lazy_compile(
 """The message of the event. Releases differ in the order of the two numbers."""
 
 
-class ScalingStep(Struct, frozen=True):
-    """One change of a ReplicaSet's replicas, from `before` to `after`, at the timestamp `at`."""
-
-    at: str
-    replica_set: str
-    """The name of the ReplicaSet; empty if it no longer exists."""
-    before: int
-    after: int
-
-
 def scaling_steps(workload: Workload, snapshot: Snapshot) -> Iterator[ScalingStep]:
     """Yield all known scaling steps of a workload, the newest first."""
-    if stored := decode_annotation(workload, SCALING_STEPS_ANNOTATION, tuple[ScalingStep, ...]):
+    if stored := workload.metadata.facts.scaling_steps:
         yield from stored
         return
     for event in events_of(snapshot, workload, SCALING):

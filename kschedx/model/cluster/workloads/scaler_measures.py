@@ -2,7 +2,7 @@
 
 This explains why a workload wants so many pods, as in "cpu is at 90% of the request, and the target
 is 70%". kschedx's own class for an HPA has no status, so the values are read from the HPA's full
-JSON, or from an annotation in a saved snapshot.
+JSON, or from its facts in a saved snapshot.
 
 Upstream: api/autoscaling/v1 and v2 for the fields, and GetResourceUtilizationRatio in
 pkg/controller/podautoscaler/metrics for the utilization of a request.
@@ -13,16 +13,14 @@ from typing import Any, Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
-from kschedx.model.api.meta import Struct
-from kschedx.model.api.quantity import CPU, is_quantity, scheduler_amount, to_milli
+from kschedx.model.api.quantity import CPU, is_quantity, scheduler_amount
+from kschedx.model.api.saved_facts import AVERAGE, UTILIZATION, Measure, ScalerStatus
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.use import use_of
 from kschedx.model.snapshot.custom_resources import list_or_empty, value_at
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
-SCALER_STATUS: Final = "kschedx.io/scaler-status"
-"""The annotation in which a saved snapshot keeps the `ScalerStatus` of an HPA."""
 _NAME_PATHS: Final = {
     "resource": "name",
     "containerResource": "name",
@@ -31,54 +29,11 @@ _NAME_PATHS: Final = {
     "external": "metric.name",
 }
 """The sources of a metric in autoscaling/v2, and where each has its name."""
-_UTILIZATION: Final = "averageUtilization"
-_AVERAGE: Final = "averageValue"
-
-
-class Measure(Struct, frozen=True):
-    """One metric of an HPA, with its target and its current value."""
-
-    name: str
-    field: str
-    """The kind of target, as the API names it: averageUtilization, averageValue or value."""
-    target: str
-    current: str = ""
-    """A quantity, like `target`; empty if it is not known."""
-    container: str = ""
-    """The container that is measured; empty if the metric is not about a single container."""
-
-    @property
-    def ratio_to_target(self) -> float | None:
-        """The current value as a multiple of the target; None if that is not known."""
-        if not (
-            is_quantity(self.current) and is_quantity(self.target) and to_milli(self.target) > 0
-        ):
-            return None
-        return to_milli(self.current) / to_milli(self.target)
-
-    @property
-    def clause(self) -> str:
-        """Words such as "cpu is at 90% of the request, and the target is 70%"."""
-        name = f"{self.name} of container {self.container}" if self.container else self.name
-        percent = "%" if self.field == _UTILIZATION else ""
-        basis = {_UTILIZATION: " of the request", _AVERAGE: " per pod"}.get(self.field, "")
-        if self.ratio_to_target is None:
-            return f"its target for {name} is {self.target}{percent}{basis}"
-        current = f"{self.current}{percent}{basis}"
-        return f"{name} is at {current}, and the target is {self.target}{percent}"
-
-
-class ScalerStatus(Struct, frozen=True):
-    """The metrics of an HPA, and the time at which it last scaled."""
-
-    measures: tuple[Measure, ...] = ()
-    scaled_at: str = ""
-    """When the HPA last changed the number of replicas; empty if that is not known."""
 
 
 def scaler_status_of(scaler: HorizontalPodAutoscaler, snapshot: Snapshot) -> ScalerStatus:
     """Return the autoscaler's status. An older or redacted snapshot has only the targets."""
-    if saved := decode_annotation(scaler, SCALER_STATUS, ScalerStatus):
+    if saved := scaler.metadata.facts.scaler_status:
         return saved
     manifest = snapshot.original_document(scaler)
     measures = tuple(_measures_in(manifest)) or tuple(_stored_targets(scaler))
@@ -94,7 +49,7 @@ def deciding_measure(
     """
     measures = []
     for measure in scaler_status_of(scaler, snapshot).measures:
-        is_computable = measure.field == _UTILIZATION and measure.ratio_to_target is None
+        is_computable = measure.field == UTILIZATION and measure.ratio_to_target is None
         if is_computable and (percent := _utilization(measure, workload, snapshot)) is not None:
             measures.append(replace(measure, current=str(percent)))
         else:
@@ -114,7 +69,7 @@ def _measures_in(manifest: Any) -> Iterator[Measure]:
     # autoscaling/v1 has this one field in place of the list of metrics.
     if target := _as_text(value_at(manifest, "spec.targetCPUUtilizationPercentage")):
         current = _as_text(value_at(status, "currentCPUUtilizationPercentage"))
-        yield Measure(CPU, _UTILIZATION, target, current)
+        yield Measure(CPU, UTILIZATION, target, current)
     readings = list_or_empty(value_at(status, "currentMetrics"))
     for position, metric in enumerate(list_or_empty(value_at(manifest, "spec.metrics"))):
         # The status lists the metrics in the order of the spec.
@@ -130,7 +85,7 @@ def _measure_of(metric: Any, reading: Any) -> Measure | None:
     """
     for source, path in _NAME_PATHS.items():
         name = _as_text(value_at(metric, f"{source}.{path}"))
-        for field in (_UTILIZATION, _AVERAGE, "value"):
+        for field in (UTILIZATION, AVERAGE, "value"):
             target = _as_text(value_at(metric, f"{source}.target.{field}"))
             if not (name and is_quantity(target)):
                 continue
@@ -148,7 +103,7 @@ def _stored_targets(scaler: HorizontalPodAutoscaler) -> Iterator[Measure]:
     for metric in scaler.spec.metrics:
         if metric.resource and metric.resource.target.average_utilization:
             target = str(metric.resource.target.average_utilization)
-            yield Measure(metric.resource.name, _UTILIZATION, target)
+            yield Measure(metric.resource.name, UTILIZATION, target)
 
 
 def _as_text(value: Any) -> str:

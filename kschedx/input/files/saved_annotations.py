@@ -1,0 +1,93 @@
+"""Converts between the facts about an object and the annotations that hold them in a snapshot file.
+
+A snapshot is a List that kubectl can read, so a fact such as `metadata.facts.growth` is saved as
+the annotation "kschedx.io/growth". No other module knows these keys.
+"""
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from msgspec import json
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import printable
+from kschedx.model.api.facts import NO_FACTS
+from kschedx.model.api.saved_facts import (
+    LastChange,
+    ManagerWrite,
+    ReplicaGrowth,
+    ScalerStatus,
+    ScalingStep,
+)
+from kschedx.model.snapshot.snapshot import Source, T, key_of
+
+
+class _SavedFact(Record):
+    """A field of `ObjectFacts`, and the form of its value as text."""
+
+    field: str
+    parse: Callable[[str], Any] = str
+    """Raises ValueError for a text that is no such value."""
+    format: Callable[[Any], str] = str
+
+
+def _as_json(field: str, value_type: Any) -> _SavedFact:
+    return _SavedFact(
+        field,
+        parse=lambda text: json.decode(text, type=value_type),
+        format=lambda value: json.encode(value).decode(),
+    )
+
+
+SAVED_FACTS: Final[Mapping[str, _SavedFact]] = {
+    "kschedx.io/growth": _as_json("growth", ReplicaGrowth),
+    "kschedx.io/scaling-steps": _as_json("scaling_steps", tuple[ScalingStep, ...]),
+    "kschedx.io/last-change": _as_json("last_change", LastChange),
+    "kschedx.io/scaler-status": _as_json("scaler_status", ScalerStatus),
+    "kschedx.io/later-writes": _as_json("later_writes", tuple[ManagerWrite, ...]),
+}
+"""The facts by the keys of their annotations, in the order in which they are written."""
+SAVED_KEYS: Final = frozenset(SAVED_FACTS)
+
+
+def annotations_to_facts(item: T, source: Source) -> T:
+    """Return an object from a snapshot file with facts in place of kschedx's annotations.
+
+    Raises KschedxError for a value that cannot be read, since an answer without it may be wrong.
+    """
+    metadata = item.metadata
+    annotations = {}
+    values = {}
+    for key, text in metadata.annotations.items():
+        fact = SAVED_FACTS.get(key)
+        if fact is None:
+            annotations[key] = text
+            continue
+        try:
+            values[fact.field] = fact.parse(text)
+        except (ValueError, RecursionError) as error:
+            problem = f"the annotation {key} is not as kschedx snapshot writes it"
+            raise KschedxError(
+                "wrong-type",
+                printable(f"{source}: {item.kind_name} {key_of(item)}: {problem}"),
+                hint="take the snapshot again, or remove the annotation",
+            ) from error
+    facts = replace(metadata.facts, **values)
+    return replace(item, metadata=replace(metadata, annotations=annotations, facts=facts))
+
+
+def facts_to_annotations(item: T) -> T:
+    """Return an object as a snapshot file has it, with annotations in place of its facts.
+
+    Facts that are not in `SAVED_FACTS` are dropped.
+    """
+    metadata = item.metadata
+    if metadata.facts is NO_FACTS:
+        return item
+    annotations = dict(metadata.annotations)
+    for key, fact in SAVED_FACTS.items():
+        value = getattr(metadata.facts, fact.field)
+        if value != getattr(NO_FACTS, fact.field):
+            annotations[key] = fact.format(value)
+    return replace(item, metadata=replace(metadata, annotations=annotations, facts=NO_FACTS))
