@@ -183,6 +183,15 @@ RULES: Final = (
         plural_predicate="would leave a Service without endpoints",
     ),
     CheckRule(
+        "broken-link",
+        RiskTopic.BROKEN_LINK,
+        Severity.WARNING,
+        "A port, a name or a selector that no longer agrees with another object",
+        "a [link between objects](reference/verdicts.md) that the change breaks, such as a Service "
+        "or a probe that keeps the old port. It is an error if it is Stuck or Unsafe",
+        plural_predicate="would have a broken link",
+    ),
+    CheckRule(
         "blocks-drain",
         RiskTopic.BLOCKS_DRAIN,
         Severity.WARNING,
@@ -352,6 +361,8 @@ def outcome_of(finding: Finding) -> CheckOutcome:
     if finding.topic.is_conditional or finding.topic is RiskTopic.UNFILLED_VALUE:
         return CheckOutcome.AT_RISK
     risks = finding.assessment.risks
+    if finding.topic is RiskTopic.BROKEN_LINK and finding.assessment.verdict is Verdict.STUCK:
+        return CheckOutcome.AT_RISK  # the container may still listen on the port of its probe
     if finding.topic is RiskTopic.INVALID_VALUE and not any(risk.is_certain for risk in risks):
         return CheckOutcome.AT_RISK  # a patch that was not rendered may correct the value
     return CheckOutcome.FAILS if is_error(finding) else CheckOutcome.PASSES

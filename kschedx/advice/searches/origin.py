@@ -117,7 +117,8 @@ def _search_for(origin: RiskOrigin, cache: OriginCache | None) -> FixSearch:
         SEARCH_BUILDERS,  # slow to import, and rarely needed
     )
 
-    return SEARCH_BUILDERS[type(facts)](facts, cache) or KnownFixes(())
+    build_search = SEARCH_BUILDERS.get(type(facts))
+    return (build_search and build_search(facts, cache)) or KnownFixes(())
 
 
 def _tested(fix: Fix, origin: RiskOrigin, cache: OriginCache | None) -> Fix:

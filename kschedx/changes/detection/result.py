@@ -151,6 +151,8 @@ class ChangeResult(Record, dict=True):
     notes: Sequence[str] = ()
     without_room_anyway: Collection[ObjectName] = ()
     """The written CronJobs whose next run has no room, which is not the fault of the change."""
+    knows_earlier_state: bool = True
+    """False if `check` has neither a cluster nor a base, so that every object seems new."""
     unread_configs: tuple[Assumption, ...] = ()
     """The ConfigMaps and Secrets of the new pods about which the live cluster would not tell."""
 

@@ -63,6 +63,8 @@ class RiskCode(StrEnum):
     """For a time, a workload has no Ready pod or is below its budget."""
     NO_ENDPOINTS = "no-endpoints"
     """A Service no longer leads to pods that keep running."""
+    BROKEN_LINK = "broken-link"
+    """A port, a name or a selector no longer agrees with the object that it refers to."""
     EMPTY_CLAIM = "empty-claim"
     """A workload leaves the claim with its data, and starts on a new one."""
     REMOVED = "removed"
@@ -94,6 +96,7 @@ _VERDICT_BY_CODE: Final = {
     RiskCode.LOSS: Verdict.UNSAFE,
     RiskCode.OUTAGE: Verdict.UNSAFE,
     RiskCode.NO_ENDPOINTS: Verdict.UNSAFE,
+    RiskCode.BROKEN_LINK: Verdict.UNSAFE,
 }
 """The verdict for each risk that is worse than Caution. All other risks give Caution."""
 
@@ -162,6 +165,7 @@ class RiskTopic(Enum):
     """The workload's pods take the room that the rollout of another workload frees."""
     BLOCKS_DRAIN = auto()
     NO_ENDPOINTS = auto()
+    BROKEN_LINK = auto()
     NODE_LOSS = auto()
     """The pods would not fit elsewhere if their node failed."""
     DELETED_CLAIM = auto()
@@ -345,6 +349,8 @@ class Risk(Record):
         """The verdict that this risk alone gives."""
         if self.is_mild:
             return Verdict.CAUTION
+        if self.code is RiskCode.BROKEN_LINK and self.outcome_override is ChangeOutcome.STUCK:
+            return Verdict.STUCK  # the link is that of a probe, so no new pod becomes Ready
         return _VERDICT_BY_CODE.get(self.code, Verdict.CAUTION)
 
     @published

@@ -19,6 +19,7 @@ class Aspect(Enum):
     CONTROL_PLANE = auto()
     WEBHOOKS = auto()
     SERVICE = auto()
+    LINK = auto()
 
     COMMAND = auto()
     ENDLESS_WAIT = auto()

@@ -18,6 +18,7 @@ from kschedx.changes.detection.detectors import (
     doubts,
     empty_claim,
     held,
+    links,
     namespaces,
     no_restart,
     no_rollout,
@@ -57,6 +58,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     deadline.detect,  # a time limit is exceeded
     doubts.detect,  # something was not read, or is not simulated
     traffic.detect,  # a Service no longer leads to its pods
+    links.detect,  # a port, a name or a selector no longer agrees with another object
     no_rollout.detect,  # the next rollout would get stuck
     blocks_drain.detect,  # a disruption budget would block later drains
     side_effects.detect,  # something else happens that is probably not meant

@@ -1,0 +1,79 @@
+"""Detects the links between objects that a change breaks.
+
+For example, a release moves its port, and the Service keeps the old number. All pods are then
+Ready, and none gets a request. `links/table.py` lists the kinds of links.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from kschedx.base.record import replace
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import (
+    ChangeOutcome,
+    Doubt,
+    Issue,
+    Risk,
+    RiskCode,
+    RiskTopic,
+    Verdict,
+)
+from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
+
+if TYPE_CHECKING:
+    from kschedx.changes.detection.links.change import LinkedChange
+    from kschedx.changes.detection.links.link import BrokenLink, Link, LinkKind
+
+
+def detect(change: ChangeResult) -> Iterator[Issue]:
+    """Yield a risk for each link that the change breaks."""
+    if not change.writes:
+        return
+    # Imported here, because a drain or a failure writes no object.
+    from kschedx.changes.detection.links.change import LinkedChange
+    from kschedx.changes.detection.links.resolver import links_broken_by
+
+    linked = LinkedChange.of(change)
+    for kind, link, explanation in links_broken_by(linked):
+        if isinstance(explanation, Risk | Doubt):
+            yield explanation
+        else:
+            yield _as_risk(explanation, kind, link, linked)
+
+
+def _as_risk(broken: BrokenLink, kind: LinkKind, link: Link, change: LinkedChange) -> Risk:
+    """Return the risk of a broken link, which concerns the object that has the link's field.
+
+    It is reported at the end that stayed behind if the change writes that, and else at the other.
+    """
+    ends = list(filter(None, (broken.stayed_behind, broken.source, broken.target)))
+    written = [end.object for end in ends if end.object in change.written]
+    touching = (name for name, changed in change.changed.items() if kind.is_touched_by(changed))
+    source = broken.source
+    target = broken.target and broken.target.object
+    origin = RiskOrigin(
+        written[0] if written else next(touching),
+        broken.clause,
+        broken.cause,
+        broken.rows,
+        facts=broken,
+        suspect_fields=tuple(
+            dict.fromkeys(replace(end.field, object=end.object) for end in ends if end.field)
+        ),
+        about=" ".join(
+            str(part) for part in (kind.code, source.object, source.value, target) if part
+        ),
+    )
+    verdict = broken.verdict or kind.verdict
+    return replace(
+        Risk.of(RiskCode.BROKEN_LINK, RiskTopic.BROKEN_LINK, origin),
+        workload=None,
+        affected_objects=(source.object,),
+        subject=RiskSubject.of(Aspect.LINK, kind.code, link.key),
+        is_certain=broken.is_certain,
+        is_mild=verdict is Verdict.CAUTION,
+        outcome_override=ChangeOutcome.STUCK if verdict is Verdict.STUCK else None,
+    )

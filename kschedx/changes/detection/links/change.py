@@ -1,0 +1,141 @@
+"""`LinkedChange`: the objects that a change writes, and the cluster before and after that.
+
+Only the first and the last version of each object count. So a script may break a link in one step,
+if it mends the link in a later one.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Self
+
+from kschedx.base.record import Record, cached_property
+from kschedx.changes.detection.links.cluster import LinkedCluster
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import templates_of
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.apiserver.write import Refused, Write
+
+
+class ChangedObject(Record):
+    """An object that a change creates, updates or deletes."""
+
+    old: Object | None
+    """The object before the change; None if it is created, or if its kind was not read."""
+    new: Object | None
+    """The object after the change; None if it is deleted."""
+
+    @property
+    def item(self) -> Object:
+        """The object after the change, or else before it."""
+        item = self.new or self.old
+        assert item is not None
+        return item
+
+    @property
+    def name(self) -> ObjectName:
+        return ObjectName.of(self.item)
+
+    @property
+    def has_pods(self) -> bool:
+        """Whether the object is a workload, a CronJob or a pod."""
+        return isinstance(self.item, PodOwner | Pod)
+
+    @property
+    def old_templates(self) -> Sequence[PodTemplate]:
+        return _pod_templates(self.old)
+
+    @property
+    def new_templates(self) -> Sequence[PodTemplate]:
+        return _pod_templates(self.new)
+
+    @property
+    def changes_pod_labels(self) -> bool:
+        """Whether pods get other labels, or their workload is created or deleted."""
+        old = [template.metadata.labels for template in self.old_templates]
+        new = [template.metadata.labels for template in self.new_templates]
+        return old != new
+
+    def changes_spec_of(self, *kinds: type[Object]) -> bool:
+        """Return whether the object has one of these kinds, and changes outside its metadata."""
+        if not isinstance(self.item, kinds):
+            return False
+        if self.old is None or self.new is None:
+            return True
+        fields = (name for name in self.item.__struct_fields__ if name not in _NOT_IN_SPEC)
+        return any(getattr(self.old, name) != getattr(self.new, name) for name in fields)
+
+
+_NOT_IN_SPEC = ("metadata", "status")
+
+
+def _pod_templates(item: Object | None) -> Sequence[PodTemplate]:
+    if isinstance(item, PodOwner) and item.runs_on_schedule:
+        return (item.template,)
+    return templates_of(item) if isinstance(item, PodOwner | Pod) else ()
+
+
+def changed_objects(writes: Iterable[Write]) -> dict[ObjectName, ChangedObject]:
+    """Return the objects that differ after these writes. Kinds without a type are left out."""
+    versions: dict[ObjectName, ChangedObject] = {}
+    for write in writes:
+        old = write.before.typed_object
+        new = write.after.typed_object
+        if isinstance(write, Refused) or (old is None and new is None):
+            continue
+        name = ObjectName.of(write.item)
+        versions[name] = ChangedObject(versions[name].old if name in versions else old, new)
+    return {name: changed for name, changed in versions.items() if changed.old != changed.new}
+
+
+class LinkedChange(Record, dict=True):
+    """A change, as the rows of the table of links see it."""
+
+    result: ChangeResult
+    changed: Mapping[ObjectName, ChangedObject]
+
+    @classmethod
+    def of(cls, result: ChangeResult) -> Self:
+        return cls(result, changed_objects(result.writes))
+
+    @cached_property
+    def before(self) -> LinkedCluster:
+        return LinkedCluster.of(self.result.before)
+
+    @cached_property
+    def during(self) -> LinkedCluster:
+        """The cluster when all is written, while the workloads still have their old pods."""
+        return self._with(
+            [changed for changed in self.changed.values() if not (changed.has_pods and changed.old)]
+        )
+
+    @cached_property
+    def after(self) -> LinkedCluster:
+        """The cluster when all is written, and every rollout has completed."""
+        return self._with(self.changed.values())
+
+    @cached_property
+    def written(self) -> Collection[ObjectName]:
+        """The objects that the change writes or deletes, including those that stay as they are."""
+        return {write.name for write in self.result.writes}
+
+    def _with(self, changes: Collection[ChangedObject]) -> LinkedCluster:
+        """Return the cluster with these objects written or deleted."""
+        before = self.result.before
+        deleted = [changed.item for changed in changes if changed.new is None]
+        snapshot = before.with_objects(changed.new for changed in changes if changed.new)
+        namespaces = frozenset(item.name for item in deleted if isinstance(item, Namespace))
+        return LinkedCluster(_without(snapshot, deleted), before, namespaces)
+
+
+def _without(snapshot: Snapshot, items: Iterable[Object]) -> Snapshot:
+    keys_by_kind: dict[type[Object], list[str]] = {}
+    for item in items:
+        if snapshot.get(type(item), key_of(item)):
+            keys_by_kind.setdefault(type(item), []).append(key_of(item))
+    for kind, keys in keys_by_kind.items():
+        snapshot = snapshot.without_object(kind, *keys)
+    return snapshot

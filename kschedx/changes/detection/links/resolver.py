@@ -1,0 +1,93 @@
+"""Resolves the links of a cluster before and after a change, and finds those that it breaks.
+
+A link counts if it held before and does not now, or if it is new and its other end disagrees. One
+that was broken already is not the fault of the change. `table.py` lists the kinds of links.
+"""
+
+from collections.abc import Hashable, Iterator, Mapping
+from typing import NamedTuple
+
+from kschedx.changes.detection.links.change import LinkedChange
+from kschedx.changes.detection.links.cluster import LinkedCluster
+from kschedx.changes.detection.links.link import (
+    BrokenLink,
+    FindLinks,
+    Link,
+    LinkKind,
+    LinkState,
+    Moment,
+)
+from kschedx.changes.detection.links.table import LINK_KINDS
+from kschedx.changes.verdicts.risk import Issue
+from kschedx.model.api.meta import Object
+from kschedx.model.cluster.wording.references import ObjectName
+
+
+class Breakage(NamedTuple):
+    """A link that a change breaks, with its row and with what that row says about it."""
+
+    kind: LinkKind
+    link: Link
+    explanation: BrokenLink | Issue
+
+
+class NeededKind(NamedTuple):
+    """A kind whose objects may have a link that the change of `subject` breaks."""
+
+    subject: ObjectName
+    kind: type[Object]
+    namespace: str | None
+    """The namespace in which the kind must be read; None for all."""
+
+
+def needed_kinds(change: LinkedChange) -> Iterator[NeededKind]:
+    """Yield the kinds that must have been read to know whether a change breaks a link."""
+    for kind in _kinds_for(change):
+        for changed in filter(kind.is_touched_by, change.changed.values()):
+            namespace = None if kind.crosses_namespaces else changed.name.namespace
+            for needed in kind.reads:
+                yield NeededKind(changed.name, needed, namespace)
+
+
+def links_broken_by(change: LinkedChange) -> Iterator[Breakage]:
+    """Yield the links that a change breaks, in the order of the table."""
+    resolved: dict[tuple[FindLinks, int, frozenset[str]], Mapping[Hashable, Link]] = {}
+
+    def resolve(
+        kind: LinkKind, cluster: LinkedCluster, namespaces: frozenset[str]
+    ) -> Mapping[Hashable, Link]:
+        key = kind.find, id(cluster), namespaces
+        if key not in resolved:
+            resolved[key] = {link.key: link for link in kind.find(cluster, sorted(namespaces))}
+        return resolved[key]
+
+    for kind in _kinds_for(change):
+        touching = filter(kind.is_touched_by, change.changed.values())
+        namespaces = frozenset(changed.name.namespace for changed in touching)
+        if not namespaces:
+            continue
+        later = change.during if kind.moment is Moment.DURING else change.after
+        for link in resolve(kind, later, namespaces).values():
+            if link.state is not LinkState.BROKEN:
+                continue
+            old = resolve(kind, change.before, namespaces).get(link.key)
+            if old is not None and old.state is LinkState.BROKEN:
+                continue
+            if explanation := kind.explain(old, link, change):
+                yield Breakage(kind, link, explanation)
+
+
+def links_broken_in(cluster: LinkedCluster) -> Iterator[tuple[LinkKind, Link]]:
+    """Yield the links of one cluster that are broken for certain, whatever came before."""
+    objects = cluster.snapshot.objects.values()
+    namespaces = sorted({item.namespace for items in objects for item in items.values()})
+    for kind in LINK_KINDS:
+        if kind.is_certain:
+            for link in kind.find(cluster, namespaces):
+                if link.state is LinkState.BROKEN:
+                    yield kind, link
+
+
+def _kinds_for(change: LinkedChange) -> list[LinkKind]:
+    """Return the rows that can be decided with what is known of the state before a change."""
+    return [kind for kind in LINK_KINDS if kind.is_certain or change.result.knows_earlier_state]
