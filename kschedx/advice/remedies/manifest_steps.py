@@ -26,7 +26,6 @@ from kschedx.changes.detection.facts import (
     ClaimUsedTwice,
     ForcedClaim,
     HookBeforeManifest,
-    KnownCorrection,
     LeftHook,
     LostNamespaces,
     MistypedValue,
@@ -34,12 +33,12 @@ from kschedx.changes.detection.facts import (
     NeedsLaterWave,
     PrunedClaim,
     SelectsOldRevision,
-    ServiceLeftBehind,
     UndrainableNode,
     UnknownKubernetesVersion,
     UnservedKind,
 )
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
+from kschedx.changes.verdicts.repairs import Repairable
 from kschedx.input.files.hooks import SYNC_WAVE
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -274,23 +273,6 @@ def _select_all_revisions(facts: SelectsOldRevision, name: ObjectName) -> tuple[
     return (Fix.of_manual_step(step),)
 
 
-def _point_service_at_new_pods(facts: ServiceLeftBehind, name: ObjectName) -> tuple[Fix, ...]:
-    """Return the fix for a Service whose selector or targetPort does not match the new pods."""
-    if name == facts.object:  # the change writes the Service itself, which would undo a patch
-        return ()
-    field = "targetPort" if facts.path[1] == "ports" else f"selector.{facts.path[-1]}"
-    step = ManualStep(
-        f"Set {field} of {facts.object} to {facts.value}, right after the change",
-        (Row(Label.HARM, "until then, it leads to no new pod, and afterwards to no old one"),),
-        command=patch_command(
-            *facts.object.as_tuple, [{"op": "replace", "path": facts.pointer, "value": facts.value}]
-        ),
-        expected_result="it leads to the new pods",
-        remedy=RemedyKind.CREATE_MISSING,
-    )
-    return (Fix.of_manual_step(step),)
-
-
 def step_against_replicas_reset(reset: ReplicasReset) -> ManualStep:
     """Return the step that keeps an apply from lowering the replicas that an autoscaler has set."""
     workload = reset.item
@@ -373,12 +355,11 @@ MANUAL_FIXES_BY_FACTS: Final[
     ClaimsNotRetained: _retain_claims,
     LostNamespaces: _keep_namespaces,
     SelectsOldRevision: _select_all_revisions,
-    ServiceLeftBehind: _point_service_at_new_pods,
     ReplicasReset: lambda facts, _: (Fix.of_manual_step(step_against_replicas_reset(facts)),),
     ApplyConflict: _avoid_conflict,
     # These two get no manual step, because `corrections/search.py` tests their corrected values.
     MistypedValue: lambda *_: (),
-    KnownCorrection: lambda *_: (),
+    Repairable: lambda *_: (),
     UnknownKubernetesVersion: lambda *_: manual_fixes(
         "Name the cluster's release with --k8s-version", "the API version is checked"
     ),

@@ -24,6 +24,11 @@ from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.blame import is_issue_gone
 from kschedx.advice.remedies.corrections.change_parts import is_safe_to_show, path_from_segments
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+from kschedx.advice.remedies.corrections.object_patches import (
+    patches_of,
+    rows_on_patches,
+    script_with_patches,
+)
 from kschedx.advice.remedies.corrections.search import may_be_corrected
 from kschedx.advice.remedies.corrections.wording import (
     added_risks,
@@ -209,7 +214,8 @@ class _ValueSearch(Record, dict=True):
         """Yield the versions of a candidate that a user of the chart can make, if any."""
         edit = candidate.edits[0]
         wanted = self._patched_manifests(candidate)
-        if not (wanted or isinstance(edit, CorrectChange)):
+        corrects_chart = isinstance(edit, CorrectChange) and not patches_of(edit)
+        if not (wanted or corrects_chart):
             yield candidate  # it changes no object of the chart, so Helm does not undo it
             return
         arguments = (
@@ -226,7 +232,8 @@ class _ValueSearch(Record, dict=True):
 
     def without_patches(self, fix: Fix) -> Fix:
         """Return the fix without the commands that patch objects of the chart."""
-        if self._patched_manifests(fix):
+        # A correction has commands only for objects outside the chart.
+        if self._patched_manifests(fix) and not patches_of(fix.edits[0]):
             fix = fix.with_steps(step for step in fix.steps if step.code != "wait").for_manifests()
         return fix if fix.delivery.helm_arguments else self._with_revision(fix)
 
@@ -336,6 +343,7 @@ class _ValueSearch(Record, dict=True):
             # The workloads that the command writes stay as they were: only the arguments edit them.
             snapshot = cluster.snapshot.with_objects(filter(None, workloads))
             script = replace(script, snapshot=snapshot)
+        script = script_with_patches(script, [each for edit in edits for each in patches_of(edit)])
         trial = assess(
             script, replace(self.result.options, simulates_rollback=False, lists_obstacles=False)
         )
@@ -354,9 +362,8 @@ class _ValueSearch(Record, dict=True):
             action = f"Give {edit.owner} {edit.replicas} replicas"
         fix = replace(fix, title=action)
         if isinstance(edit, CorrectChange | KeepReplicas):
-            return with_result_rows(
-                replace(fix, notes=(arguments_row,)), self.issue, self.result, trial
-            )
+            notes = arguments_row, *rows_on_patches(patches_of(edit), self.result.before)
+            return with_result_rows(replace(fix, notes=notes), self.issue, self.result, trial)
 
         rows = [row for row in fix.notes if row.label is not Label.IN_GIT]
         fix = replace(fix, notes=(*rows, arguments_row))

@@ -15,6 +15,12 @@ from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.blame import CorrectableChange, is_issue_gone
 from kschedx.advice.remedies.corrections.change_parts import ChangePart, parts_of
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+from kschedx.advice.remedies.corrections.object_patches import (
+    ObjectPatch,
+    cluster_with_patches,
+    patches_of,
+)
+from kschedx.advice.remedies.corrections.repairs import manual_repairs
 from kschedx.advice.remedies.corrections.search import corrections_for, may_be_corrected
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
@@ -23,8 +29,10 @@ from kschedx.changes.detection.manifests import assess_manifests
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, SuspectField
+from kschedx.changes.verdicts.repairs import repairs_of
 from kschedx.changes.verdicts.risk import Issue, RiskTopic
 from kschedx.model.api.field_paths import resolve_path_keys
+from kschedx.replay.apiserver.corrections import FieldCorrection
 
 _MAX_TRIALS: Final = 8
 """No further search begins after this many trials, as each checks all manifests again.
@@ -47,6 +55,18 @@ def with_corrected_origins(
         applied = ManifestApply.of(changed, control_plane).simulate()
         return assess_manifests(NewPodAnalysis(applied, options))
 
+    def reassess(
+        corrections: Sequence[FieldCorrection],
+        patches: Sequence[ObjectPatch],
+        _: bool,  # noqa: FBT001
+    ) -> ChangeResult:
+        if not patches:
+            return assess_plan(plan.corrected(corrections))
+        cluster = cluster_with_patches(plan.before, control_plane, patches)
+        trial = assess_plan(plan.in_cluster(cluster).corrected(corrections))
+        # The patches are part of the change. Otherwise, a link that they break would seem old.
+        return replace(trial, options=replace(trial.options, before=result.before))
+
     possible_mistakes = [issue for issue in issues if _may_be_mistake(issue)]
     parts: list[ChangePart] = []
     if possible_mistakes:
@@ -54,7 +74,7 @@ def with_corrected_origins(
     change = CorrectableChange(
         result,
         parts,
-        reassess=lambda corrections, _: assess_plan(plan.corrected(corrections)),
+        reassess,
         reassess_in=lambda cluster: assess_plan(plan.in_cluster(cluster)),
     )
 
@@ -63,8 +83,10 @@ def with_corrected_origins(
         corrected = _reuse_corrections(by_origin_id.values(), issue, change)
         if corrected is None and len(change.trials) < _MAX_TRIALS:
             corrected = corrections_for(change, issue, only_mistakes=True)
-        by_origin_id.setdefault(id(issue.origin), corrected or CorrectionResult())
-        if corrected and corrected.is_cut_short:
+        elif corrected is None:
+            corrected = CorrectionResult(mistake_fixes=manual_repairs(issue))
+        by_origin_id.setdefault(id(issue.origin), corrected)
+        if corrected.is_cut_short:
             break  # the limit on the work of all searches is reached
     return [
         _blame_corrected_field(issue, by_origin_id.get(id(issue.origin)), result)
@@ -78,7 +100,8 @@ def _reuse_corrections(
     """Return the corrections of an earlier issue that remove `issue` too; None if none do."""
     for corrected in earlier:
         fixes = corrected.mistake_fixes
-        if fixes and corrected.is_about(issue) and _removes_issue(fixes[0], issue, change):
+        is_related = corrected.is_about(issue) or (corrected.completes_change and repairs_of(issue))
+        if fixes and is_related and _removes_issue(fixes[0], issue, change):
             helping = tuple(fix for fix in fixes if _removes_issue(fix, issue, change))
             return replace(corrected, mistake_fixes=helping)
     return None
@@ -88,7 +111,7 @@ def _removes_issue(fix: Fix, issue: Issue, change: CorrectableChange) -> bool:
     """Return whether a fix that was found for another issue also removes `issue`."""
     if not isinstance(edit := fix.edits[0], CorrectChange):
         return False
-    trial = change.assess_with(edit.corrections, in_all_orders=True)
+    trial = change.assess_with(edit.corrections, patches_of(edit), in_all_orders=True)
     return is_issue_gone(issue, change.result.assessment, trial.assessment)
 
 
@@ -114,7 +137,8 @@ def _blame_corrected_field(
     if not (origin and corrected and corrected.mistake_fixes):
         return issue, None
     suspects = origin.suspect_fields
-    if corrected.corrected_parts:
+    # The detector that proposes a repair has pointed at the field to repair.
+    if corrected.corrected_parts and not corrected.completes_change:
         # A correction may be for several objects and issues. Prefer a field of this one.
         at_fault = FaultLocation(issue, result)
         suspect_paths = {suspect.path for suspect in suspects}

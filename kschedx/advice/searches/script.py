@@ -15,6 +15,7 @@ from kschedx.advice.pipeline import FixSearch, KnownFixes, advise
 from kschedx.advice.remedies.corrections.blame import CorrectableChange
 from kschedx.advice.remedies.corrections.change_parts import script_parts
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+from kschedx.advice.remedies.corrections.object_patches import ObjectPatch, script_with_patches
 from kschedx.advice.remedies.corrections.refused_fields import (
     combine_workarounds,
     refusals_with_fixes,
@@ -62,8 +63,12 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
         result.options, simulates_rollback=False, max_explained_losses=0, lists_obstacles=False
     )
 
-    def reassess(corrections: Sequence[FieldCorrection], in_all_orders: bool) -> ChangeResult:  # noqa: FBT001
-        scenario = script.with_action(corrections=corrections)
+    def reassess(
+        corrections: Sequence[FieldCorrection],
+        patches: Sequence[ObjectPatch],
+        in_all_orders: bool,  # noqa: FBT001
+    ) -> ChangeResult:
+        scenario = script_with_patches(script.with_action(corrections=corrections), patches)
         return assess(scenario, options if in_all_orders else replace(options, **_QUICK_OPTIONS))
 
     def reassess_in(cluster: Snapshot) -> ChangeResult:

@@ -201,21 +201,6 @@ class SelectsOldRevision(RiskFacts):
     """The label with the hash, such as "pod-template-hash"."""
 
 
-class KnownCorrection(RiskFacts):
-    """A field of a written object, and the value with which the change would work as meant."""
-
-    object: ObjectName
-    path: tuple[str, ...]
-    value: str
-
-
-class ServiceLeftBehind(KnownCorrection):
-    """A Service still has the old label value or port name of its pods. `value` is the new one."""
-
-    pointer: str
-    """The Service's field as a JSON pointer for `kubectl patch`, such as "/spec/selector/app"."""
-
-
 class MissingKey(RiskFacts):
     """The new pods of a workload need a ConfigMap, a Secret or a key that does not exist."""
 

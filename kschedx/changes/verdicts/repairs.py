@@ -9,6 +9,7 @@ from typing import Any
 
 from kschedx.base.record import Record
 from kschedx.changes.verdicts.origin import RiskFacts
+from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.field_paths import Path
 from kschedx.model.cluster.wording.references import ObjectName
 
@@ -46,3 +47,9 @@ class Repairable(RiskFacts):
 
     repairs: tuple[Repair, ...] = ()
     """The alternatives, the best first. One that fails its simulation is not shown."""
+
+
+def repairs_of(issue: Issue) -> tuple[Repair, ...]:
+    """Return what the detector of a risk or doubt proposes against it; usually nothing."""
+    facts = issue.origin.facts if issue.origin else None
+    return facts.repairs if isinstance(facts, Repairable) else ()

@@ -12,7 +12,7 @@ of the field: the effect of a SIMULATED one is simulated, and an INERT one does 
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
@@ -30,6 +30,9 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.startup.existing_names import NamingField
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
+
+if TYPE_CHECKING:
+    from kschedx.advice.remedies.corrections.object_patches import ObjectPatch
 
 PERMANENT_RISKS: Final = (
     RiskCode.REFUSED,
@@ -52,10 +55,10 @@ _RESTARTED_AT: Final = (
     "kubectl.kubernetes.io/restartedAt",
 )
 """The path of the annotation with which `kubectl rollout restart` starts a rollout."""
-Reassess = Callable[[Sequence[FieldCorrection], bool], ChangeResult]
-"""A function that assesses the change with some corrections.
+Reassess = Callable[[Sequence[FieldCorrection], Sequence["ObjectPatch"], bool], ChangeResult]
+"""A function that assesses the change with some corrections, and with patches of other objects.
 
-If its second argument is true, it simulates all orders of events, and otherwise only one.
+If its last argument is true, it simulates all orders of events, and otherwise only one.
 """
 
 
@@ -111,14 +114,19 @@ class CorrectableChange(Record, dict=True):
         return parts
 
     def assess_with(
-        self, corrections: Sequence[FieldCorrection], *, in_all_orders: bool
+        self,
+        corrections: Sequence[FieldCorrection],
+        patches: Sequence["ObjectPatch"] = (),
+        *,
+        in_all_orders: bool,
     ) -> ChangeResult:
-        """Assess the change with these corrections. The result is cached."""
+        """Assess the change with these corrections and patches. The result is cached."""
         # A correction's repr hides its value, so the key has to add that.
-        key = repr((in_all_orders, [(each, each.value) for each in corrections]))
+        values = [(each, each.value) for each in corrections]
+        key = repr((in_all_orders, values, [(each, each.operations) for each in patches]))
         if key not in self.trials:
             charge_ahead(self._work_of_trial)
-            self.trials[key] = self.reassess(corrections, in_all_orders)
+            self.trials[key] = self.reassess(corrections, patches, in_all_orders)
         return self.trials[key]
 
 

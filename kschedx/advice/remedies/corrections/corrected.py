@@ -40,6 +40,8 @@ class CorrectionResult(Record):
     """The parts that the first fix changes, in all objects."""
     corrects_typo: bool = False
     """Whether the first fix writes what the author meant, instead of taking a part back."""
+    completes_change: bool = False
+    """Whether the first fix is a repair that the issue's detector has proposed."""
     is_cut_short: bool = False
     """Whether the work limit has ended the search."""
 

@@ -26,6 +26,7 @@ from kschedx.advice.remedies.corrections.blame import (
 )
 from kschedx.advice.remedies.corrections.change_parts import ChangePart, path_from_segments
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+from kschedx.advice.remedies.corrections.repairs import manual_repairs, tested_repairs
 from kschedx.advice.remedies.corrections.wording import (
     ReplacedPart,
     TriedCorrection,
@@ -36,7 +37,6 @@ from kschedx.advice.trial import Proof
 from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.treatments import Treatment
-from kschedx.changes.detection.facts import KnownCorrection
 from kschedx.changes.verdicts.risk import (
     Doubt,
     DoubtCode,
@@ -47,7 +47,7 @@ from kschedx.changes.verdicts.risk import (
     is_about_request,
 )
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.field_paths import Path, field_at, is_list_segment
+from kschedx.model.api.field_paths import Path, is_list_segment
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import is_quantity, to_nano
@@ -109,6 +109,12 @@ class _Search(Record):
         result = CorrectionResult()
         for result in self._try_intended_values():
             yield result
+        repairs = self._repairs()
+        are_last_resort = not any(fix.keeps_change_intent for fix in repairs)
+        if not are_last_resort:
+            fixes = *result.mistake_fixes, *repairs
+            result = replace(result, mistake_fixes=fixes, completes_change=not result.corrects_typo)
+            yield result
         # A higher limit keeps the purpose of a higher request, unless that request is a slip.
         limits = list(self._raised_limits())
         is_slip = any(map(_is_raised_by_slip, limits))
@@ -118,7 +124,10 @@ class _Search(Record):
         for result in self._try_earlier_values(result, only_mistakes=only_mistakes):  # noqa: B020
             yield result
         if is_slip:
-            yield self._with_raised_limits(result, limits)
+            result = self._with_raised_limits(result, limits)
+            yield result
+        if repairs and are_last_resort:
+            yield replace(result, mistake_fixes=(*result.mistake_fixes, *repairs))
 
     def _try_intended_values(self) -> Iterator[CorrectionResult]:
         """Yield a growing result with the fixes that write what the author probably meant."""
@@ -135,10 +144,12 @@ class _Search(Record):
                 )
                 yield result
                 break
-        for replacements in self._known_corrections():
-            if tested := self._tested(replacements):
-                result = replace(result, mistake_fixes=(*result.mistake_fixes, tested.candidate))
-                yield result
+
+    def _repairs(self) -> list[Fix]:
+        """Return the fixes that the issue's detector has proposed, as far as they work."""
+        issue = self.blame.issue
+        tested = (tried.candidate for tried in tested_repairs(self.blame.change, issue))
+        return [*tested, *manual_repairs(issue)]
 
     def _with_raised_limits(
         self, result: CorrectionResult, limits: Sequence[ReplacedPart]
@@ -349,25 +360,6 @@ class _Search(Record):
                 )
             misspelling = (wrong.value, _without_list_items(path)[-1:], value)
             yield misspelling, ReplacedPart(wrong_field, tuple(corrections))
-
-    def _known_corrections(self) -> Iterator[list[ReplacedPart]]:
-        """Yield the correction that the detector of the issue has named, if there is one.
-
-        It makes a field follow the rest of the change, as a Service's selector follows new labels.
-        """
-        origin = self.blame.issue.origin
-        result = self.blame.change.result
-        known = origin.facts if origin else None
-        if not isinstance(known, KnownCorrection):
-            return
-        for write in result.writes:
-            if write.name != known.object:
-                continue
-            ends = (command.end for command in result.commands)
-            line = next((end.command.line for end in ends if write in end.writes), 0)
-            part = ChangePart(write, line, known.path, field_at(write.after.document, known.path))
-            correction = FieldCorrection(write.name, line, known.path, known.value)
-            yield [ReplacedPart(part, (correction,))]
 
     def _raised_limits(self) -> Iterator[ReplacedPart]:
         """Yield a higher limit for each request that the change has raised above its limit."""

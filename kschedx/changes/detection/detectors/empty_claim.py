@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.changes.deploy.target import Target, image_repositories
 from kschedx.changes.detection import suspects
-from kschedx.changes.detection.facts import KnownCorrection
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.repairs import FieldValue, Repair, Repairable
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -108,7 +108,7 @@ def _has_other_source(claim_name: str, old: Rollable, new: Rollable) -> bool:
 
 def _mount_of_old_claim(
     target: Target, new: Rollable, abandoned: Sequence[str], empty: Sequence[str]
-) -> KnownCorrection | None:
+) -> Repairable | None:
     """Return the edit with which a new workload would mount the claim of the one it replaces.
 
     `abandoned` names the old claims with data, and `empty` the new claims. Return None for a
@@ -123,7 +123,7 @@ def _mount_of_old_claim(
         if source is not None and source.claim_name == empty[0]:
             volume_path = ("spec", "template", "spec", "volumes", f"[{volume.name}]")
             path = (*volume_path, "persistentVolumeClaim", "claimName")
-            return KnownCorrection(target.shown_name, path, abandoned[0])
+            return Repairable((Repair((FieldValue(target.shown_name, path, abandoned[0]),)),))
     return None
 
 
@@ -131,7 +131,7 @@ def _empty_claim_risk(
     workload: ObjectName,
     abandoned_claim: str,
     empty_claims: Sequence[str],
-    correction: KnownCorrection | None,
+    correction: Repairable | None,
 ) -> Risk:
     where = f"on the new, empty claim {empty_claims[0]}" if empty_claims else "without its claim"
     origin = RiskOrigin(

@@ -16,14 +16,14 @@ from kschedx.base.words import noun_and_names
 from kschedx.changes.deploy.target import CHANGED, Target
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.endpoints import Backend, Endpoints, port_key
-from kschedx.changes.detection.facts import SelectsOldRevision, ServiceLeftBehind
+from kschedx.changes.detection.facts import SelectsOldRevision
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin, SuspectField
+from kschedx.changes.verdicts.repairs import FieldValue, Repair, Repairable
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.core import Service, ServicePort
-from kschedx.model.api.json_patch import escape_key
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.admission.webhooks import selects, service_pods
 from kschedx.model.cluster.wording.references import ObjectName
@@ -313,10 +313,8 @@ class _KeptService(Record, dict=True):
         is_one_value_enough = not (other_keys or is_relabelled or revision_key in selector)
         if self._has_same_selector and is_one_value_enough and key in pod.labels:
             path = ("spec", "selector", key)
-            pointer = f"/spec/selector/{escape_key(key)}"
-            origin = replace(
-                origin, facts=ServiceLeftBehind(origin.object, path, pod.labels[key], pointer)
-            )
+            repair = Repair((FieldValue(origin.object, path, pod.labels[key]),))
+            origin = replace(origin, facts=Repairable((repair,)))
         return _service_risk(origin, workload, self.endpoints.change)
 
     def _explain_old_revision(
@@ -408,8 +406,8 @@ class _KeptService(Record, dict=True):
         usable_names = (new for new in new_names if port_key(new, port.protocol) in ports)
         if new_name := next(usable_names, None):
             path = "spec", "ports", f"[{port.port}]", "targetPort"
-            pointer = f"/spec/ports/{self.new.spec.ports.index(port)}/targetPort"
-            origin = replace(origin, facts=ServiceLeftBehind(name, path, new_name, pointer))
+            repair = Repair((FieldValue(name, path, new_name),), "the new name of that port")
+            origin = replace(origin, facts=Repairable((repair,)))
         return _service_risk(origin, workload, self.endpoints.change)
 
 

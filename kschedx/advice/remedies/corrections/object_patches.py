@@ -1,0 +1,168 @@
+"""Patches of objects that the user's change depends on, but does not write.
+
+Suppose that a manifest moves a container's port, and the Service is not in that manifest. No edit
+of the manifest can then correct the Service. So the fix has a `kubectl patch`, which runs before
+the change if it breaks nothing by itself, and otherwise right after it.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, Self
+
+from kschedx.advice.edits.edit import Edit, Step
+from kschedx.advice.edits.rollback import CorrectChange
+from kschedx.advice.kubectl.diffs import Diff, diff_of, source_row
+from kschedx.advice.trials.as_printed import PAUSE_SECONDS
+from kschedx.base.record import Record, replace
+from kschedx.changes.deploy.shell.reading import read_script
+from kschedx.changes.deploy.simulated import ScriptRun
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.repairs import FieldValue
+from kschedx.model.api.field_paths import with_field
+from kschedx.model.api.json_patch import Operation, diff_documents, unescape_key
+from kschedx.model.api.meta import Object
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.wording.command_line import NO_COMMAND, CommandLine
+from kschedx.model.cluster.wording.printed_commands import patch_command
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.workloads.managed_by import managed_by
+from kschedx.model.cluster.workloads.operators import find_object, operator_of
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.server import Server
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.rows.row import Label, Row
+
+_FIELD_MANAGER: Final = "kubectl-patch"
+
+
+class ObjectPatch(Record):
+    """New values for some fields of an object in the cluster."""
+
+    item: Object
+    old_document: Any
+    new_document: Any
+    follows_change: bool = False
+    """Whether the patch is to be made after the user's change, and not before it."""
+
+    def __repr__(self) -> str:
+        """Show no value, which may be secret."""
+        return f"ObjectPatch({self.name}, {self.follows_change})"
+
+    @classmethod
+    def of(cls, values: Sequence[FieldValue], result: ChangeResult) -> Self | None:
+        """Create the patch with these values of one object; None if it would change nothing."""
+        item = find_object(ObjectIdentity(*values[0].object.as_tuple), result.before)
+        if item is None:
+            return None
+        old_document = Server(result.before, result.control_plane.server).document(item)
+        new_document = with_values(old_document, values)
+        return cls(item, old_document, new_document) if new_document != old_document else None
+
+    @property
+    def name(self) -> ObjectName:
+        return ObjectName.of(self.item)
+
+    @property
+    def operations(self) -> tuple[Operation, ...]:
+        return tuple(diff_documents(self.old_document, self.new_document))
+
+    @property
+    def command(self) -> CommandLine:
+        return patch_command(*self.name.as_tuple, tuple(self._guarded_operations()))
+
+    def _guarded_operations(self) -> Iterator[Operation]:
+        """Yield the operations, with tests that fail if a list's item is no longer at its index."""
+        for operation in self.operations:
+            keys = [unescape_key(key) for key in operation["path"].split("/")[1:]]
+            if operation["op"] != "add" and any(map(str.isdecimal, keys)):
+                old_value = self.old_document
+                for key in keys:
+                    old_value = old_value[int(key) if isinstance(old_value, list) else key]
+                yield {"op": "test", "path": operation["path"], "value": old_value}
+            yield operation
+
+    @property
+    def diff(self) -> Diff:
+        return diff_of(f"{self.name.kind} {self.name.name}", self.old_document, self.new_document)
+
+    def complete_step(self, step: Step, cluster: Snapshot) -> Step:
+        """Return `step` with this patch.
+
+        The step has no command if the object's owner would undo it, or if the cluster is assumed.
+        """
+        operated = operator_of(self.item)
+        source = managed_by(self.item, cluster)
+        is_undone = operated is not None or (source is not None and source.may_revert_patches)
+        return replace(
+            step,
+            target=ObjectIdentity.of(self.item),
+            patch=self.operations,
+            command=NO_COMMAND if is_undone or cluster.invented_node_count else self.command,
+            owner=str(operated or ""),
+            deployed_by=source.name if source else "",
+        )
+
+    def rows(self, cluster: Snapshot) -> Iterator[Row]:
+        """Yield where to make the change so that it lasts, and what it costs."""
+        operated = operator_of(self.item)
+        source = managed_by(self.item, cluster)
+        if operated:
+            where = f"change custom resource {operated}, which manages the {self.name.kind}"
+            yield Row(Label.IN_GIT, where)
+        elif source:
+            yield source_row(source)
+        repeats_command = not (operated or source or cluster.invented_node_count)
+        yield replace(self.diff.row, is_detail=repeats_command)
+        if self.follows_change:
+            yield Row(
+                Label.HARM, f"the risk lasts from your change until {self.name} is changed too"
+            )
+        if isinstance(self.item, Workload):
+            yield Row(Label.HARM, f"starts a rollout of {self.name}")
+
+
+class CompleteChange(CorrectChange):
+    """An edit that makes other fields follow the user's change, also in objects outside it."""
+
+    patches: tuple[ObjectPatch, ...] = ()
+    """The patches of the objects that the change does not write."""
+
+    def __hash__(self) -> int:
+        return hash(self.clause)  # a document has no hash
+
+
+def patches_of(edit: Edit) -> tuple[ObjectPatch, ...]:
+    """Return the patches that an edit makes beside the user's change; usually none."""
+    return edit.patches if isinstance(edit, CompleteChange) else ()
+
+
+def rows_on_patches(patches: Sequence[ObjectPatch], cluster: Snapshot) -> tuple[Row, ...]:
+    """Return the rows of all patches, each once."""
+    return tuple(dict.fromkeys(row for patch in patches for row in patch.rows(cluster)))
+
+
+def with_values(document: Any, values: Sequence[FieldValue]) -> Any:
+    """Return a copy of an object's plain values, with these values in it."""
+    for value in values:
+        document = with_field(document, value.path, value.value)
+    return document
+
+
+def script_with_patches(script: ScriptRun, patches: Sequence[ObjectPatch]) -> ScriptRun:
+    """Return the user's script between the commands of the patches, as they are printed."""
+    if later := [patch.command for patch in patches if patch.follows_change]:
+        commands = read_script(" && ".join(later)).commands
+        script = script.with_action(afterwards=(*script.action.afterwards, *commands))
+    if earlier := [patch.command for patch in patches if not patch.follows_change]:
+        first = script.with_action(script=read_script(" && ".join(earlier)))
+        script = script.preceded_by(first, PAUSE_SECONDS)
+    return script
+
+
+def cluster_with_patches(
+    cluster: Snapshot, plane: ControlPlane, patches: Sequence[ObjectPatch]
+) -> Snapshot:
+    """Return the cluster with those of the patches that its API server accepts."""
+    server = Server(cluster, plane.server)
+    for patch in patches:
+        server.update(patch.item, patch.new_document, _FIELD_MANAGER)
+    return server.snapshot

@@ -1,0 +1,183 @@
+"""The steps and the text of a fix that completes the user's change.
+
+An example is "Set targetPort to http, the name of that port, in Service shop/store". The fix shows
+a diff for each manifest of the change, and a command for each object outside it.
+"""
+
+from collections.abc import Sequence
+from itertools import takewhile
+from typing import Any, Final
+
+from kschedx.advice.delivery import Delivery
+from kschedx.advice.edits.edit import Step
+from kschedx.advice.edits.manual import waiting_step
+from kschedx.advice.fix import Fix, FixContext
+from kschedx.advice.kubectl.diffs import Diff, diff_of
+from kschedx.advice.remedies.corrections.object_patches import (
+    CompleteChange,
+    ObjectPatch,
+    rows_on_patches,
+    with_values,
+)
+from kschedx.advice.remedies.corrections.wording import rollout_outcome, with_result_rows
+from kschedx.advice.trial import Proof, Trial
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import capitalized, format_count, join_few_names
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.repairs import FieldValue, Repair
+from kschedx.changes.verdicts.risk import Issue, RiskCode
+from kschedx.model.api.field_paths import is_list_segment
+from kschedx.model.api.json_patch import diff_documents
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
+from kschedx.replay.apiserver.corrections import FieldCorrection
+from kschedx.replay.apiserver.write import Write
+from kschedx.rows.row import Label, Row
+
+_MAX_CLAUSES: Final = 3
+"""How many instructions the title of a fix has. The diffs and commands show all of them."""
+_CHANGE_STEP: Final = waiting_step("make the change", "until you have made your change")
+
+
+class RequestEdit(Record):
+    """New values for some fields of an object that the user's change writes."""
+
+    write: Write
+    line: int
+    """The line of the user's script that sends the request."""
+    values: Sequence[FieldValue]
+
+    @property
+    def corrections(self) -> tuple[FieldCorrection, ...]:
+        return tuple(
+            FieldCorrection(value.object, self.line, value.path, value.value)
+            for value in self.values
+        )
+
+    @property
+    def manifest(self) -> Any:
+        """The user's manifest of the object; None for a command such as `kubectl patch`."""
+        requested = self.write.requested_object
+        return dict(requested.manifest) if requested and requested.manifest else None
+
+    @property
+    def documents(self) -> tuple[Any, Any]:
+        """What the request writes, without and with the values."""
+        document = self.manifest or self.write.after.document
+        return document, with_values(document, self.values)
+
+    @property
+    def diff(self) -> Diff:
+        return diff_of(f"{self.write.name.kind} {self.write.name.name}", *self.documents)
+
+    @property
+    def row(self) -> Row:
+        """The row that says where to write the values."""
+        if self.manifest is None:
+            return Row(Label.NOTE, f"write this into your command for {self.write.name}")
+        return self.diff.row
+
+
+class TriedRepairs(FixContext):
+    """Repairs with which an assessment of the change no longer has an issue."""
+
+    repairs: Sequence[Repair]
+    edits: Sequence[RequestEdit]
+    """The repairs' values for the objects that the change writes."""
+    patches: Sequence[ObjectPatch]
+    """Their values for the other objects."""
+    issue: Issue
+    before: ChangeResult
+    """The assessment of the change as the user wrote it."""
+    after: ChangeResult
+    """The assessment of the change with the repairs."""
+
+    @cached_property
+    def candidate(self) -> Fix:
+        """The fix, with one step for each object, in the order in which to make them."""
+        corrections = tuple(correction for each in self.edits for correction in each.corrections)
+        edit = CompleteChange(self._instruction(), corrections, tuple(self.patches))
+        earlier = [patch for patch in self.patches if not patch.follows_change]
+        later = [patch for patch in self.patches if patch.follows_change]
+        steps = (
+            *(self._step_for_patch(patch, edit) for patch in earlier),
+            *(self._step_for_request(request_edit, edit) for request_edit in self.edits),
+            *([_CHANGE_STEP] if later else ()),
+            *(self._step_for_patch(patch, edit) for patch in later),
+        )
+        diffs = tuple(each.diff for each in (*earlier, *self.edits, *later))
+        rows = (
+            *(request_edit.row for request_edit in self.edits),
+            *rows_on_patches(self.patches, self.before.before),
+        )
+        trial = Trial(Proof.SOLVES, outcome=rollout_outcome(self.issue, self.after))
+        # A Service without any endpoint is down, which is worse than to give up the change.
+        causes_outage = bool(later) and self.issue.code is RiskCode.NO_ENDPOINTS
+        delivery = Delivery(steps, diffs, rows=rows)
+        return Fix((edit,), delivery, trial, self, keeps_change_intent=not causes_outage)
+
+    def describe(self, fix: Fix) -> Fix:
+        fix = fix.with_description(capitalized(fix.message), fix.delivery.rows)
+        return with_result_rows(fix, self.issue, self.before, self.after)
+
+    def _step_for_patch(self, patch: ObjectPatch, edit: CompleteChange) -> Step:
+        return patch.complete_step(self._step(patch.name, edit), self.before.before)
+
+    def _step_for_request(self, request_edit: RequestEdit, edit: CompleteChange) -> Step:
+        name = request_edit.write.name
+        step = self._step(name, replace(edit, corrections=request_edit.corrections, patches=()))
+        patch = tuple(diff_documents(*request_edit.documents)) if request_edit.manifest else ()
+        return replace(step, target=ObjectIdentity(*name.as_tuple), patch=patch)
+
+    def _step(self, name: ObjectName, edit: CompleteChange) -> Step:
+        repairs = [repair for repair in self.repairs if name in _objects_of(repair)]
+        return Step(edit.code, ", and ".join(_clauses(repairs)), edit=edit)
+
+    def _instruction(self) -> str:
+        """Return one instruction for all repairs, which says when to patch the other objects."""
+        earlier = {patch.name for patch in self.patches if not patch.follows_change}
+        later = {patch.name for patch in self.patches if patch.follows_change}
+        first = [repair for repair in self.repairs if _objects_of(repair) <= earlier]
+        last = [repair for repair in self.repairs if _objects_of(repair) <= later]
+        middle = [repair for repair in self.repairs if repair not in (*first, *last)]
+        clauses = [
+            *(f"first {clause}" for clause in _clauses(first)),
+            *_clauses(middle),
+            *(f"{clause} right after the change" for clause in _clauses(last)),
+        ]
+        if len(clauses) > _MAX_CLAUSES:
+            shown_count = _MAX_CLAUSES - 1
+            others = format_count(len(clauses) - shown_count, "more edit")
+            clauses[shown_count:] = [f"make {others}"]
+        return ", and ".join(clauses)
+
+
+def _objects_of(repair: Repair) -> set[ObjectName]:
+    return {value.object for value in repair.values}
+
+
+def _clauses(repairs: Sequence[Repair]) -> list[str]:
+    """Return the instructions for the repairs. Fields that get the same value share one."""
+    clauses = list(dict.fromkeys(repair.action for repair in repairs if repair.action))
+    values_by_text: dict[str, list[FieldValue]] = {}
+    remarks: dict[str, str] = {}
+    for repair in (repair for repair in repairs if not repair.action):
+        for value in repair.values:
+            text = "" if value.value is None else str(value.value)
+            values_by_text.setdefault(text, []).append(value)
+            remarks.setdefault(text, repair.remark)
+    for text, values in values_by_text.items():
+        fields = join_few_names(list(dict.fromkeys(map(_field_name, values))))
+        objects = join_few_names(list(dict.fromkeys(str(value.object) for value in values)))
+        remark = f", {remarks[text]}," if remarks[text] else ""
+        if text:
+            clauses.append(f"set {fields} to {text}{remark} in {objects}")
+        else:
+            clauses.append(f"remove {fields} from {objects}")
+    return clauses
+
+
+def _field_name(value: FieldValue) -> str:
+    """Return the end of a field's path, such as "readinessProbe.httpGet.port"."""
+    path = value.path[:-1] if is_list_segment(value.path[-1]) else value.path
+    keys = takewhile(lambda key: not is_list_segment(key) and key != "spec", reversed(path))
+    return ".".join(reversed(list(keys)))
