@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 from kschedx.base.record import Record
 
 if TYPE_CHECKING:
+    from kschedx.model.api.pod_links import PodLinks
     from kschedx.model.api.saved_facts import (
         LastChange,
         ManagerWrite,
@@ -49,6 +50,9 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
 
     An empty string in a write's `fields` means that the manager also owns other fields.
     """
+
+    links: PodLinks | None = None
+    """What a workload's pod spec says about other objects. Read it with `pod_links_of`."""
 
     # Facts that last for one run.
 

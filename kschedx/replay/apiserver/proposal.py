@@ -12,6 +12,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload, runs_to_completion
+from kschedx.model.snapshot.admission.pod_links import with_edited_pod_links, with_pod_links
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.unread_fields import (
     volumes_in,
@@ -108,6 +109,7 @@ class Proposal(Record, kw_only=True):
             # A partial copy brings the annotations for its unread fields along.
             if self.known_fields is not Knowledge.SNAPSHOT_ONLY:
                 new = with_unread_fields(new, self.after.document)
+                new = with_pod_links(new, self.after.document)
             return replace(self, after=replace(self.after, typed_object=new))
         if isinstance(old, APPLIED_WORKLOADS):
             update = self._workload_update(old, cluster, release)
@@ -161,11 +163,18 @@ class Proposal(Record, kw_only=True):
         if self.known_fields is not Knowledge.SNAPSHOT_ONLY:
             old_template = template_in(new, self.before.document)
             has_same_template = old_template == template_in(new, self.after.document)
-            return new if has_same_template else with_unread_fields(new, self.after.document)
+            if has_same_template:
+                return new
+            return with_pod_links(with_unread_fields(new, self.after.document), self.after.document)
         if self.manifest is not None:
             # A fragment may leave out mounts, so the stored volumes then count as mounted.
             mounted = None if self.has_all_fields else volumes_in(new, self.before.document)
+            if self.has_all_fields:
+                new = with_pod_links(new, self.manifest)
+            else:
+                new = with_edited_pod_links(new, self.manifest)
             return with_unread_fields(new, self.manifest, mounted)
+        new = with_edited_pod_links(new, self.after.document)
         return with_edited_unread_fields(new, self.before.document, self.after.document)
 
     @property

@@ -47,6 +47,12 @@ class Probe(Struct, frozen=True):
     exec: Struct | None = None
     initial_delay_seconds: int = 0
 
+    @property
+    def port_by_action(self) -> dict[str, int | str]:
+        """The port that the probe connects to, by the field that has it, such as "httpGet"."""
+        actions = {"httpGet": self.http_get, "tcpSocket": self.tcp_socket, "grpc": self.grpc}
+        return {field: action.port for field, action in actions.items() if action}
+
 
 class RunSettings(Struct, frozen=True):
     """The user and the sysctls in the security context of a pod or a container."""
@@ -62,6 +68,7 @@ class ContainerSettings(Struct, frozen=True):
     name: str = ""
     readiness_probe: Probe | None = None
     startup_probe: Probe | None = None
+    liveness_probe: Probe | None = None
     security_context: RunSettings | None = None
 
     @property
@@ -72,6 +79,11 @@ class ContainerSettings(Struct, frozen=True):
             "readinessProbe": self.readiness_probe,
         }
         return {field: probe for field, probe in probe_by_field.items() if probe}
+
+    @property
+    def all_probes(self) -> dict[str, Probe]:
+        """`probes` and the liveness probe, which a snapshot file without `PodLinks` lacks."""
+        return self.probes | ({"livenessProbe": self.liveness_probe} if self.liveness_probe else {})
 
 
 class ReadinessGate(Struct, frozen=True):
