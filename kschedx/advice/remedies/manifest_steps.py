@@ -38,7 +38,6 @@ from kschedx.changes.detection.facts import (
     UnservedKind,
 )
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
-from kschedx.changes.verdicts.repairs import Repairable
 from kschedx.input.files.hooks import SYNC_WAVE
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -357,9 +356,8 @@ MANUAL_FIXES_BY_FACTS: Final[
     SelectsOldRevision: _select_all_revisions,
     ReplicasReset: lambda facts, _: (Fix.of_manual_step(step_against_replicas_reset(facts)),),
     ApplyConflict: _avoid_conflict,
-    # These two get no manual step, because `corrections/search.py` tests their corrected values.
+    # This gets no manual step, because `corrections/search.py` tests its corrected value.
     MistypedValue: lambda *_: (),
-    Repairable: lambda *_: (),
     UnknownKubernetesVersion: lambda *_: manual_fixes(
         "Name the cluster's release with --k8s-version", "the API version is checked"
     ),

@@ -17,8 +17,8 @@ from kschedx.advice.remedies.corrections.change_parts import ChangePart, parts_o
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.remedies.corrections.object_patches import (
     ObjectPatch,
-    cluster_with_patches,
     patches_of,
+    send_patches,
 )
 from kschedx.advice.remedies.corrections.repairs import manual_repairs
 from kschedx.advice.remedies.corrections.search import corrections_for, may_be_corrected
@@ -33,6 +33,7 @@ from kschedx.changes.verdicts.repairs import repairs_of
 from kschedx.changes.verdicts.risk import Issue, RiskTopic
 from kschedx.model.api.field_paths import resolve_path_keys
 from kschedx.replay.apiserver.corrections import FieldCorrection
+from kschedx.replay.apiserver.server import Server
 
 _MAX_TRIALS: Final = 8
 """No further search begins after this many trials, as each checks all manifests again.
@@ -62,10 +63,12 @@ def with_corrected_origins(
     ) -> ChangeResult:
         if not patches:
             return assess_plan(plan.corrected(corrections))
-        cluster = cluster_with_patches(plan.before, control_plane, patches)
-        trial = assess_plan(plan.in_cluster(cluster).corrected(corrections))
+        server = Server(plan.before, control_plane.server)
+        patch_writes = send_patches(patches, server)
+        trial = assess_plan(plan.in_cluster(server.snapshot).corrected(corrections))
         # The patches are part of the change. Otherwise, a link that they break would seem old.
-        return replace(trial, options=replace(trial.options, before=result.before))
+        writes = *trial.options.writes, *patch_writes
+        return replace(trial, options=replace(trial.options, before=result.before, writes=writes))
 
     possible_mistakes = [issue for issue in issues if _may_be_mistake(issue)]
     parts: list[ChangePart] = []

@@ -29,6 +29,7 @@ from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 from kschedx.changes.detection.facts import BudgetNeverAllows, MistypedValue, RefusedChange
 from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.repairs import Repairable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import pods_of
@@ -110,6 +111,8 @@ def _search_for(origin: RiskOrigin, cache: OriginCache | None) -> FixSearch:
         fix = _fix_for_refused_field(facts, origin.object, cache)
         tested = fix and _tested(fix, origin, cache)
         return KnownFixes(with_keep_old_value(facts.refused_field, tested))
+    if isinstance(facts, Repairable):
+        return KnownFixes(())  # the search for corrections has tested its repairs
     if facts is None or cache is None or type(facts) in MANUAL_FIXES_BY_FACTS:
         fixes = manual_fixes_for_origin(origin)
         return KnownFixes([_tested(fix, origin, cache) for fix in fixes])
@@ -117,8 +120,7 @@ def _search_for(origin: RiskOrigin, cache: OriginCache | None) -> FixSearch:
         SEARCH_BUILDERS,  # slow to import, and rarely needed
     )
 
-    build_search = SEARCH_BUILDERS.get(type(facts))
-    return (build_search and build_search(facts, cache)) or KnownFixes(())
+    return SEARCH_BUILDERS[type(facts)](facts, cache) or KnownFixes(())
 
 
 def _tested(fix: Fix, origin: RiskOrigin, cache: OriginCache | None) -> Fix:

@@ -40,10 +40,13 @@ PERMANENT_RISKS: Final = (
     RiskCode.DATA_LOSS,
     RiskCode.LOSS,
     RiskCode.NO_ENDPOINTS,
+    RiskCode.BROKEN_LINK,
     RiskCode.EMPTY_CLAIM,
     RiskCode.NO_RESTART,
 )
 """The risks for which a part to blame is sought. The others are temporary or intended."""
+LINK_RISKS: Final = (RiskCode.NO_ENDPOINTS, RiskCode.BROKEN_LINK)
+"""The risks that say that two objects no longer agree."""
 _MAX_CHILDREN: Final = 4
 """How many fields of an added mapping are tested, to see whether one alone is to blame."""
 _MOUNT_FIELDS: Final = frozenset({"volumeMounts", "volumeDevices"})
@@ -156,6 +159,8 @@ class BlameSearch(Record, dict=True):
         if issue.code is RiskCode.NO_ENDPOINTS:
             links_service_to_pods = not {"labels", "ports", "selector"}.isdisjoint(part.path)
             return links_service_to_pods and self.at_fault.has_object(part.object_name)
+        if issue.code is RiskCode.BROKEN_LINK:
+            return self.at_fault.has_object(part.object_name)
         if part.path and part.treatment is Treatment.INERT:
             return False
         if part.object_name in issue.objects:
@@ -266,7 +271,10 @@ def is_issue_gone(issue: Issue, before: Assessment, after: Assessment) -> bool:
     """Return whether the assessment `after` a correction no longer has the issue.
 
     It does not count if the corrected change is refused instead, or can no longer be simulated.
+    Nor does it count if one broken link takes the place of another.
     """
+    if issue.code is RiskCode.BROKEN_LINK and _breaks_other_link(before, after):
+        return False
     earlier_keys = {earlier.key for earlier in before.all_issues}
     for other in after.all_issues:
         is_new = other.key not in earlier_keys
@@ -279,6 +287,27 @@ def is_issue_gone(issue: Issue, before: Assessment, after: Assessment) -> bool:
     return True
 
 
+def new_link_risks(before: Assessment, after: Assessment) -> list[Risk]:
+    """Return the risks of links that a change has only with a correction."""
+    earlier_keys = {risk.key for risk in before.risks}
+    return [
+        risk for risk in after.risks if risk.code in LINK_RISKS and risk.key not in earlier_keys
+    ]
+
+
+def _breaks_other_link(before: Assessment, after: Assessment) -> bool:
+    """Return whether a correction adds a risk of a link, other than a milder form of an old one.
+
+    For example, a port without a name can only be followed by its number. The Service then reaches
+    the new pods, and misses the old ones only until they are gone.
+    """
+    old_risks = [risk for risk in before.risks if risk.code in LINK_RISKS]
+    return not all(
+        any(old.objects == new.objects and old.verdict.rank < new.verdict.rank for old in old_risks)
+        for new in new_link_risks(before, after)
+    )
+
+
 def _is_same_problem(issue: Issue, other: Issue) -> bool:
     """Return whether `other` is the same issue, or one that would only take its place."""
     if isinstance(issue, Risk) and issue.refused_fields:  # any of its refusals that remains counts
@@ -287,8 +316,8 @@ def _is_same_problem(issue: Issue, other: Issue) -> bool:
         )
     if other.key == issue.key:
         return True
-    if issue.code is RiskCode.REFUSED:
-        return False
+    if issue.code is RiskCode.REFUSED or RiskCode.BROKEN_LINK in (issue.code, other.code):
+        return False  # one object can have several of these
     shares_object = not set(issue.objects).isdisjoint(other.objects)
     has_same_subject = shares_object or not (issue.objects or other.objects)
     if issue.code in (RiskCode.DATA_LOSS, RiskCode.EMPTY_CLAIM) or isinstance(other, Doubt):

@@ -121,6 +121,21 @@ class ChangePart(Record):
         )
 
     @property
+    def moves_port(self) -> bool:
+        """Whether the part is a port of a container or a Service that takes another's place."""
+        return self.renamed is not None and self.path[-2:-1] == ("ports",)
+
+    @property
+    def old_and_new_text(self) -> tuple[str, str] | None:
+        """The port, name or other single value before and after the change; None if it has none."""
+        if self.renamed and self.moves_port:
+            return self.renamed.path[-1].strip("[]"), self.path[-1].strip("[]")
+        values = self.old_value, self.new_value
+        if all(isinstance(value, str | int) for value in values):
+            return str(self.old_value), str(self.new_value)
+        return None
+
+    @property
     def field(self) -> str:
         """The path as text for the user. In a pod template, it starts within the pod's spec."""
         return _field_name(self.path)

@@ -28,7 +28,7 @@ from kschedx.model.cluster.workloads.managed_by import managed_by
 from kschedx.model.cluster.workloads.operators import find_object, operator_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.server import Server
-from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.apiserver.write import Write
 from kschedx.rows.row import Label, Row
 
 _FIELD_MANAGER: Final = "kubectl-patch"
@@ -158,11 +158,6 @@ def script_with_patches(script: ScriptRun, patches: Sequence[ObjectPatch]) -> Sc
     return script
 
 
-def cluster_with_patches(
-    cluster: Snapshot, plane: ControlPlane, patches: Sequence[ObjectPatch]
-) -> Snapshot:
-    """Return the cluster with those of the patches that its API server accepts."""
-    server = Server(cluster, plane.server)
-    for patch in patches:
-        server.update(patch.item, patch.new_document, _FIELD_MANAGER)
-    return server.snapshot
+def send_patches(patches: Sequence[ObjectPatch], server: Server) -> list[Write]:
+    """Make the patches in a simulated API server, and return its answers."""
+    return [server.update(patch.item, patch.new_document, _FIELD_MANAGER) for patch in patches]

@@ -26,7 +26,7 @@ from kschedx.base.words import capitalized, format_count, join_few_names
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.changes.verdicts.risk import Issue, RiskCode
-from kschedx.model.api.field_paths import is_list_segment
+from kschedx.model.api.field_paths import field_at, is_list_segment
 from kschedx.model.api.json_patch import diff_documents
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.replay.apiserver.corrections import FieldCorrection
@@ -130,7 +130,7 @@ class TriedRepairs(FixContext):
 
     def _step(self, name: ObjectName, edit: CompleteChange) -> Step:
         repairs = [repair for repair in self.repairs if name in _objects_of(repair)]
-        return Step(edit.code, ", and ".join(_clauses(repairs)), edit=edit)
+        return Step(edit.code, ", and ".join(_clauses(repairs, self.before)), edit=edit)
 
     def _instruction(self) -> str:
         """Return one instruction for all repairs, which says when to patch the other objects."""
@@ -140,9 +140,9 @@ class TriedRepairs(FixContext):
         last = [repair for repair in self.repairs if _objects_of(repair) <= later]
         middle = [repair for repair in self.repairs if repair not in (*first, *last)]
         clauses = [
-            *(f"first {clause}" for clause in _clauses(first)),
-            *_clauses(middle),
-            *(f"{clause} right after the change" for clause in _clauses(last)),
+            *(f"first {clause}" for clause in _clauses(first, self.before)),
+            *_clauses(middle, self.before),
+            *(f"{clause} right after the change" for clause in _clauses(last, self.before)),
         ]
         if len(clauses) > _MAX_CLAUSES:
             shown_count = _MAX_CLAUSES - 1
@@ -151,11 +151,19 @@ class TriedRepairs(FixContext):
         return ", and ".join(clauses)
 
 
+def is_earlier(value: FieldValue, result: ChangeResult) -> bool:
+    """Return whether a field had this value before the change."""
+    first = next((write for write in result.writes if write.name == value.object), None)
+    if first is None or value.value is None:
+        return False
+    return bool(field_at(first.before.document, value.path) == value.value)
+
+
 def _objects_of(repair: Repair) -> set[ObjectName]:
     return {value.object for value in repair.values}
 
 
-def _clauses(repairs: Sequence[Repair]) -> list[str]:
+def _clauses(repairs: Sequence[Repair], result: ChangeResult) -> list[str]:
     """Return the instructions for the repairs. Fields that get the same value share one."""
     clauses = list(dict.fromkeys(repair.action for repair in repairs if repair.action))
     values_by_text: dict[str, list[FieldValue]] = {}
@@ -169,8 +177,9 @@ def _clauses(repairs: Sequence[Repair]) -> list[str]:
         fields = join_few_names(list(dict.fromkeys(map(_field_name, values))))
         objects = join_few_names(list(dict.fromkeys(str(value.object) for value in values)))
         remark = f", {remarks[text]}," if remarks[text] else ""
+        back = " back" if all(is_earlier(value, result) for value in values) else ""
         if text:
-            clauses.append(f"set {fields} to {text}{remark} in {objects}")
+            clauses.append(f"set {fields}{back} to {text}{remark} in {objects}")
         else:
             clauses.append(f"remove {fields} from {objects}")
     return clauses

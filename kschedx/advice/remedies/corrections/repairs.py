@@ -8,15 +8,19 @@ A value for an object that the change writes becomes a correction of that reques
 gets a patch (`object_patches.py`).
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import Fix
-from kschedx.advice.remedies.corrections.blame import CorrectableChange, is_issue_gone
+from kschedx.advice.remedies.corrections.blame import (
+    LINK_RISKS,
+    CorrectableChange,
+    is_issue_gone,
+    new_link_risks,
+)
 from kschedx.advice.remedies.corrections.object_patches import ObjectPatch
-from kschedx.advice.remedies.corrections.repair_wording import RequestEdit, TriedRepairs
-from kschedx.advice.remedies.corrections.wording import added_risks
+from kschedx.advice.remedies.corrections.repair_wording import RequestEdit, TriedRepairs, is_earlier
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import capitalized
@@ -26,13 +30,11 @@ from kschedx.changes.deploy.simulated import ScriptRun
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.verdicts.repairs import FieldValue, Repair, repairs_of
-from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode
+from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.apiserver.write import Deleted
 
-_LINK_RISKS: Final = (RiskCode.NO_ENDPOINTS,)
-"""The risks that say that two objects no longer agree."""
 _MAX_ROUNDS: Final = 3
 """How often the repairs of the remaining risks are added to a fix. Each may reveal others."""
 
@@ -57,10 +59,14 @@ def tested_repairs(change: CorrectableChange, issue: Issue) -> list[TriedRepairs
     One that leaves a milder risk of the same link is returned only if no other does better.
     """
     search = _Search(change, issue)
-    attempts = (search.complete(repair) for repair in repairs_of(issue) if repair.values)
-    working = list(filter(None, attempts))
-    clean = [tried for tried in working if not search.new_link_risks(tried)]
-    return clean or [tried for tried in working if search.only_softens(tried)][:1]
+    before = change.result.assessment
+    working = []
+    for repair in _preferred_repairs(issue, change.result):
+        tried = search.complete(repair)
+        if tried and is_issue_gone(issue, before, tried.after.assessment):
+            working.append(tried)
+    clean = [tried for tried in working if not new_link_risks(before, tried.after.assessment)]
+    return clean or working[:1]
 
 
 class _Search(Record):
@@ -84,27 +90,6 @@ class _Search(Record):
                 best = tried
         return best
 
-    def new_link_risks(self, tried: TriedRepairs) -> list[Risk]:
-        """Return the risks of links that the change has only with the repairs."""
-        added = added_risks(self.change.result.assessment, tried.after.assessment)
-        return [risk for risk in added if risk.code in _LINK_RISKS]
-
-    def only_softens(self, tried: TriedRepairs) -> bool:
-        """Return whether each new risk of a link takes the place of a worse one of its objects.
-
-        For example, a port without a name can only be followed by its number. The Service then
-        reaches the new pods, and misses the old ones only until they are gone.
-        """
-        old_risks = self.change.result.assessment.risks
-        return all(
-            any(
-                old.objects == new.objects and _severity(old) > _severity(new)
-                for old in old_risks
-                if old.code in _LINK_RISKS
-            )
-            for new in self.new_link_risks(tried)
-        )
-
     def _try(self, repairs: Sequence[Repair]) -> TriedRepairs | None:
         """Assess the change with the repairs; None if they cannot be made, or the issue stays."""
         result = self.change.result
@@ -124,7 +109,7 @@ class _Search(Record):
 
         corrections = [correction for edit in edits for correction in edit.corrections]
         after = self.change.assess_with(corrections, patches, in_all_orders=True)
-        if not is_issue_gone(self.issue, result.assessment, after.assessment):
+        if any(other.key == self.issue.key for other in after.assessment.all_issues):
             return None
         return TriedRepairs(repairs, edits, patches, self.issue, result, after)
 
@@ -139,7 +124,7 @@ class _Search(Record):
             )
             options = AssessmentOptions(event_order="worst", tests_arriving_pods=False)
             risks = assess(script, options).assessment.risks
-            self._breaks_by_command[command] = any(risk.code in _LINK_RISKS for risk in risks)
+            self._breaks_by_command[command] = any(risk.code in LINK_RISKS for risk in risks)
         return self._breaks_by_command[command]
 
 
@@ -164,7 +149,7 @@ def _next_repairs(tried: TriedRepairs, offered: Sequence[Repair]) -> list[Repair
     taken = {(value.object, value.path) for repair in tried.repairs for value in repair.values}
     further = []
     for risk in tried.after.assessment.risks:
-        for repair in _simulated_repairs(risk):
+        for repair in _preferred_repairs(risk, tried.before):
             fields = {(value.object, value.path) for value in repair.values}
             if repair in further:
                 break
@@ -175,14 +160,16 @@ def _next_repairs(tried: TriedRepairs, offered: Sequence[Repair]) -> list[Repair
     return further
 
 
-def _simulated_repairs(risk: Risk) -> Iterator[Repair]:
-    return (repair for repair in repairs_of(risk) if repair.values)
+def _preferred_repairs(issue: Issue, result: ChangeResult) -> list[Repair]:
+    """Return the repairs of an issue that can be simulated, the best first.
 
-
-def _severity(risk: Risk) -> int:
-    return -risk.verdict.rank
+    If one has the values that the fields had before, the change is a slip, and needs no other.
+    """
+    repairs = [repair for repair in repairs_of(issue) if repair.values]
+    restoring = [repair for repair in repairs if all(is_earlier(v, result) for v in repair.values)]
+    return restoring[:1] or repairs
 
 
 def _badness(result: ChangeResult) -> list[int]:
     """Return a sort key by which a change with milder or fewer risks comes first."""
-    return sorted(map(_severity, result.assessment.risks), reverse=True)
+    return sorted((-risk.verdict.rank for risk in result.assessment.risks), reverse=True)

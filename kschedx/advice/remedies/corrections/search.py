@@ -19,6 +19,7 @@ from kschedx.advice.edits.rollback import CorrectChange, KeepObject, TakeBack
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.at_fault import RETENTION_POLICY
 from kschedx.advice.remedies.corrections.blame import (
+    LINK_RISKS,
     PERMANENT_RISKS,
     BlameSearch,
     CorrectableChange,
@@ -220,7 +221,25 @@ class _Search(Record):
     def _earlier_values(self, parts: Sequence[ChangePart]) -> list[ReplacedPart]:
         """Return the replacements that undo the parts, and whatever must be undone with them."""
         parts = self.blame.change.with_mounts(self._with_same_changes(parts))
+        if self.blame.issue.code is RiskCode.BROKEN_LINK:
+            parts = self._with_followers(parts)
         return [ReplacedPart(part, part.undoing_corrections()) for part in parts]
+
+    def _with_followers(self, parts: Sequence[ChangePart]) -> list[ChangePart]:
+        """Add the parts that have moved with these, as a probe moves with its port.
+
+        No risk would show a probe that is left on the new number, since that port is not declared.
+        """
+        keys = {part.key for part in parts}
+        objects = {part.object_name for part in parts}
+        moves = {part.old_and_new_text for part in parts} - {None}
+        others = (part for part in self.blame.change.parts if part.key not in keys)
+        followers = (
+            part
+            for part in others
+            if part.object_name in objects and part.old_and_new_text in moves
+        )
+        return [*parts, *followers]
 
     def _test_leaving_out(self, parts: Sequence[ChangePart]) -> list[Fix]:
         """Return the fix that gives up deliberate parts of the change; empty if that fails."""
@@ -280,7 +299,7 @@ class _Search(Record):
             return part.is_typo or (not part.is_addition and bool(change.wrong_names(part)))
         if (
             is_about_request(issue)
-            or issue.code is RiskCode.NO_ENDPOINTS
+            or issue.code in LINK_RISKS
             or part.object_name.kind in CONFIG_KINDS
         ):
             return True

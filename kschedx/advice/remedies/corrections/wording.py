@@ -53,6 +53,7 @@ _RESULT_BY_RISK: Final = {
     RiskCode.REFUSED: "it is no longer refused",
     RiskCode.DATA_LOSS: "no data is deleted",
     RiskCode.NO_ENDPOINTS: "{name} keeps its endpoints",
+    RiskCode.BROKEN_LINK: "both ends then agree",
     RiskCode.EMPTY_CLAIM: "{name} keeps its data",
     RiskCode.NO_RESTART: "{name} could replace its pods",
 }
@@ -70,6 +71,15 @@ class ReplacedPart(Record):
         """The value that the fix writes, as text; empty if it is absent, long or secret."""
         value = self.corrections[0].value
         return self.part.value_as_text(value) if value is not None and self.is_exact else ""
+
+    @property
+    def wrong_and_right(self) -> tuple[str, str]:
+        """The part's value and that of the fix, as text. One that is not shown is empty."""
+        part = self.part
+        if part.moves_port and self.corrections == part.undoing_corrections():
+            old, new = part.old_and_new_text or ("", "")
+            return new, old
+        return part.value_as_text(part.new_value), self.value
 
     @property
     def is_exact(self) -> bool:
@@ -151,6 +161,9 @@ def _describe_part(part: ChangePart, field: str) -> str:
         return f"{'deletes' if part.is_deletion else 'writes'} {part.object_name}"
     if part.new_value is None:
         return f"removes {field}"
+    if part.moves_port and (numbers := part.old_and_new_text):
+        ports = field.replace(part.path[-1], "", 1)
+        return f"replaces {numbers[0]} with {numbers[1]} in {ports}"
     is_partial = part.is_only_part_of_old(part.path, part.old_value)
     old = "" if is_partial else part.value_as_text(part.old_value)
     new = part.value_as_text(part.new_value)
@@ -244,6 +257,9 @@ class TriedCorrection(FixContext):
     def describe(self, fix: Fix) -> Fix:
         harm_rows = (Row(Label.HARM, drawback) for drawback in fix.trial.price.drawbacks)
         fix = fix.with_description(capitalized(fix.message), (*fix.delivery.rows, *harm_rows))
+        parts = (each.part for each in self.replacements)
+        if any(part.moves_port and "containers" in part.path for part in parts):
+            fix = fix.with_rows(Row(Label.UNSURE, "whether the app still listens on the old port"))
         return with_result_rows(fix, self.issue, self.before, self.after)
 
     def _by_object(self) -> Iterator[list[ReplacedPart]]:
@@ -343,9 +359,7 @@ def _limited_rows(label: Label, texts: list[str]) -> Iterator[Row]:
 
 def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
     """Return one instruction for all the replacements, with the names of their objects."""
-    value_pairs = {
-        (each.part.value_as_text(each.part.new_value), each.value) for each in replacements
-    }
+    value_pairs = {each.wrong_and_right for each in replacements}
     fields = {each.part.field for each in replacements}
     if len(fields) > 1 and len(value_pairs) == 1:
         # The same wrong value is in several fields. A field that is only moved or renamed keeps
