@@ -13,12 +13,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kschedx.base.credentials import without_credentials
-from kschedx.model.cluster.workloads.revisions import TEMPLATE_FACTS
 from kschedx.model.ecosystem.owner_kind import POD_SPEC, Scalar
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
 from kschedx.model.snapshot.custom_resources import shape_of
 from kschedx.model.snapshot.kinds import OPERATOR_KINDS, Kind
-from kschedx.model.snapshot.other_objects import KIND_NAMES
 from tests.case_files import GOLDENS
 from tests.cli.secrets import SHAPES, TEXTS, Secrets, _is_number, saved
 from tests.every_field import Objects, all_kinds, cluster
@@ -27,13 +25,18 @@ from tests.model.snapshot.rollouts import owned_rollout, stuck_rollout
 from tests.questions import ask
 
 LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
+KEPT_FACTS: Final = [
+    f"kschedx.io/{name}" for name in ("kind-names", "read-as", "written-at", "written-by")
+]
+"""The annotations of kschedx that go unchanged from one snapshot file into the next."""
 
 
 def dump(items: list[dict[str, Any]], text: Callable[[str], str]) -> dict[str, Any]:
     """What kubectl writes about these objects, with the annotations that kschedx reads."""
     for item in items:
         notes = item["metadata"].setdefault("annotations", {})
-        notes |= {key: text(f"annotation {key}") for key in ANNOTATIONS}
+        notes |= {key: text(f"annotation {key}") for key in (*ANNOTATIONS, *KEPT_FACTS)}
+        notes["kschedx.io/written-by"] += f"={text('annotation kschedx.io/written-by')}"
         notes[LAST_APPLIED] = json.dumps(Objects(text).one("core.v1.Service"))
     stated = {
         "kschedx.io/kubernetes-version": f"v1.35.4-{text('stated version')}",
@@ -201,7 +204,7 @@ def test_texts_in_a_change_of_any_template_field_equal_the_golden_list(
 
     written = saved(content, tmp_path)
 
-    assert TEMPLATE_FACTS in written
+    assert "kschedx.io/template" in written
     more = secrets.fields_in(written) - {*(GOLDENS / TEXTS).read_text().splitlines()}
     golden("snapshot/template-texts.txt", "".join(f"{field}\n" for field in sorted(more)))
     assert secrets.fields_in(saved(content, tmp_path, "--redact")) == set()
@@ -245,7 +248,7 @@ def test_only_the_status_of_an_unknown_kind_reaches_an_output(tmp_path: Path) ->
     items = owned_rollout(
         secrets.text("reason"), f"{secrets.text('message')} token={secrets.text('')}"
     )
-    notes = {secrets.text(""): secrets.text(""), KIND_NAMES: secrets.text("")}
+    notes = {secrets.text(""): secrets.text(""), "kschedx.io/kind-names": secrets.text("")}
     items[0]["metadata"] |= {"labels": notes, "annotations": notes}
     items[0]["status"]["endpoint"] = items[0]["spec"] = {"url": secrets.text("")}
     content = {"kind": "List", "items": items}

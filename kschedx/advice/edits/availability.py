@@ -18,6 +18,7 @@ from kschedx.base.words import join_all
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.printed_commands import forget_replicas_command
@@ -25,7 +26,7 @@ from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.cluster.workloads.operators import find_object
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.replica_scalers import scaler_behind
-from kschedx.model.snapshot.admission.field_owners import FieldOwners, field_owners
+from kschedx.model.snapshot.admission.field_owners import applying_tool, field_owners
 from kschedx.rows.row import Label, Row
 
 
@@ -128,7 +129,7 @@ class KeepReplicas(Edit):
             note = "without the command, the apply resets the replicas to 1"
         elif owners.server_side:
             note = hand_over
-        elif owners.deploy_tool.remembers_releases:
+        elif applying_tool(owners).remembers_releases:
             note = "the first upgrade without the field resets the replicas to 1"
         else:
             note = f"if it was applied server-side, {hand_over}"
@@ -147,7 +148,7 @@ class KeepReplicas(Edit):
 
     def _has_last_applied(self, owners: FieldOwners, cluster: ClusterView) -> bool:
         """Return whether the workload may have a last applied manifest that the next apply uses."""
-        if owners.server_side or owners.deploy_tool.remembers_releases:
+        if owners.server_side or applying_tool(owners).remembers_releases:
             return False
         stored = find_object(ObjectIdentity(*self.owner), cluster.snapshot)
         # With all its fields in the input, such a manifest would have shown the owners.

@@ -16,9 +16,9 @@ from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.diagnosis.repairs import carry_over
 from kschedx.model.api.json_patch import Operation, diff_documents
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.saved_facts import HIDDEN_VALUE
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
-from kschedx.model.cluster.workloads.revisions import HIDDEN_VALUE
 from kschedx.model.cluster.workloads.template_parts import TemplateChange, TemplatePart
 from kschedx.model.snapshot.admission.unread_fields import (
     with_start_in_template,

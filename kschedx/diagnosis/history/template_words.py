@@ -17,10 +17,10 @@ from kschedx.diagnosis.leads.changes import can_cause
 from kschedx.model.api.field_paths import Path
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_fields import RuleKind, rule_path_pattern
+from kschedx.model.api.saved_facts import HIDDEN_VALUE, TemplateFieldChange
 from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal, ResourceRefusal
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
-from kschedx.model.cluster.workloads.revisions import HIDDEN_VALUE, TemplateFieldChange
 from kschedx.model.cluster.workloads.template_differences import PlacementRule, placement_rules
 from kschedx.model.cluster.workloads.template_parts import TemplateChange, TemplatePart
 from kschedx.model.snapshot.admission.pod_security import TRAITS_ANNOTATION

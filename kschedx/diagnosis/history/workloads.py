@@ -23,7 +23,7 @@ from kschedx.diagnosis.history.template_words import (
 )
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Container, Pod, PodTemplate, ResourceRequirements
-from kschedx.model.api.saved_facts import ReplicaGrowth
+from kschedx.model.api.saved_facts import ReplicaGrowth, TemplateFieldChange
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
@@ -40,7 +40,6 @@ from kschedx.model.cluster.workloads.owners import owners_of
 from kschedx.model.cluster.workloads.ownership import Owner, ordinal_of, owner_of, pods_of
 from kschedx.model.cluster.workloads.pod_counts import jobs_of
 from kschedx.model.cluster.workloads.revisions import (
-    TemplateFieldChange,
     changes_since,
     revisions_of,
     template_changes,

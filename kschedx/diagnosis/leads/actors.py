@@ -43,7 +43,6 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.ecosystem.actors import KnownActor, known_actor
 from kschedx.model.ecosystem.event_phrases import Meaning, phrases_in
 from kschedx.model.ecosystem.taints import is_startup_taint
-from kschedx.model.snapshot.managed_fields import writers_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
 TEMPORARY_TAINT_WORDS: Final = lazy_compile(r"start|boot|init|ready")
@@ -359,7 +358,7 @@ def _spec_suits_need(program: Program, need: Need) -> bool:
 @cached_for_last
 def _node_writers(nodes: Mapping[str, Node]) -> set[tuple[str, str]]:
     """Return (domain of the key, field manager) for the labels and annotations of all nodes."""
-    return {pair for node in nodes.values() for pair in writers_of(node)}
+    return {pair for node in nodes.values() for pair in node.metadata.facts.writers}
 
 
 def _identities_used_by(actor: Actor, snapshot: Snapshot) -> set[str]:

@@ -12,7 +12,7 @@ from typing import Final
 from kschedx.base.published import HIDDEN
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.pod_fields import RuleKind, Trait, fields_with, rule_path_pattern
-from kschedx.model.cluster.workloads.revisions import TemplateFieldChange
+from kschedx.model.api.saved_facts import TemplateFieldChange
 from kschedx.model.cluster.workloads.template_differences import NODE_RULES
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS, VOLUME_EVENTS
 from kschedx.replay.engine.causes import claims, neighbours, placement, room

@@ -30,6 +30,7 @@ from kschedx.model.api.field_paths import field_at, is_list_segment, with_field
 from kschedx.model.api.json_patch import as_document, escape_key
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.saved_facts import HIDDEN_VALUE, TemplateFacts, TemplateFieldChange
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import REVISION_LABEL, PodOwner, Templated, Workload
@@ -54,9 +55,6 @@ from kschedx.model.cluster.workloads.ownership import (
     pods_of,
 )
 from kschedx.model.cluster.workloads.revisions import (
-    HIDDEN_VALUE,
-    TemplateFacts,
-    TemplateFieldChange,
     changes_since,
     is_in_unproven_rollout,
     is_of_revision,

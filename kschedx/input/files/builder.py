@@ -23,7 +23,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names, printable
 from kschedx.input.files.limits import ByteBudget
-from kschedx.input.files.old_versions import to_current_version
+from kschedx.input.files.old_versions import to_current_version, with_original_version
 from kschedx.input.files.saved_annotations import SAVED_KEYS, annotations_to_facts
 from kschedx.model.api.convert import WrongTypeError, convert, keep_string_spellings
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object, ObjectMeta
@@ -381,7 +381,8 @@ class SnapshotBuilder:
             # always need it, because an original must have only plain values.
             if not self._keeps_whole(kind):
                 with suppress(ValidationError):
-                    self.add(kind, msgspec.convert(value, kind.type), source, value)
+                    item = msgspec.convert(value, kind.type)
+                    self.add(kind, with_original_version(item, version), source, value)
                     return
             value = keep_string_spellings(value, kind.type)
         try:
@@ -392,7 +393,7 @@ class SnapshotBuilder:
             ):  # Metrics are optional, so faulty ones are dropped.
                 return
             raise _wrong_type_error(error, value, kind, source) from error
-        self.add(kind, item, source, value)
+        self.add(kind, with_original_version(item, version), source, value)
 
     def notes(self) -> Iterator[str]:
         """Yield notes for the user about incomplete files, and replaced and skipped objects."""

@@ -12,7 +12,9 @@ openkruise/kruise apis/apps/v1alpha1/cloneset_conversion.go (1.9).
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from kschedx.model.api.optional import KUEUE_GROUP, ORIGINAL_VERSION_ANNOTATION
+from kschedx.model.api.meta import with_facts
+from kschedx.model.api.optional import KUEUE_GROUP
+from kschedx.model.snapshot.snapshot import T
 
 _OLD_KUEUE: Final = f"{KUEUE_GROUP}/v1beta1"
 _EVENTS_VERSIONS: Final = ("events.k8s.io/v1", "events.k8s.io/v1beta1")
@@ -44,6 +46,16 @@ def to_current_version(api_version: str, kind: str, value: dict[str, Any]) -> di
     """Convert an object to the current API version. Values of a wrong type are not changed."""
     change = _CONVERSIONS.get(kind) if may_need_conversion(api_version) else None
     return value if change is None else change(value)
+
+
+def with_original_version(item: T, api_version: str) -> T:
+    """Return a converted object with the version that it was read in, if that matters.
+
+    It does for a ClusterQueue, since the Kueue that serves it may be older and follow other rules.
+    """
+    if api_version == _OLD_KUEUE and item.kind_name == "ClusterQueue":
+        return with_facts(item, original_version="v1beta1")
+    return item
 
 
 def _apply_at(value: Any, path: tuple[str, ...], change: Callable[[Any], Any]) -> Any:
@@ -83,14 +95,9 @@ def _convert_request(value: Any) -> Any:
 
 
 def _convert_cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
-    """Convert a ClusterQueue of Kueue's v1beta1.
-
-    It gets an annotation with that version, because the Kueue that serves it may be older and
-    follow other rules.
-    """
+    """Convert a ClusterQueue of Kueue's v1beta1."""
     spec = item.get("spec")
-    metadata = item.get("metadata")
-    if not isinstance(spec, dict) or not isinstance(metadata, dict):
+    if not isinstance(spec, dict):
         return item
     spec = {"cohortName": spec.get("cohort"), **spec}
     if isinstance(checks := spec.get("admissionChecks"), list) and checks:
@@ -103,12 +110,7 @@ def _convert_cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
         ("flavorFungibility", "*"),
         lambda policy: kueue.MAY_STOP_SEARCH if policy in ("Borrow", "Preempt") else policy,
     )
-    if isinstance(annotations := metadata.get("annotations") or {}, dict):
-        metadata = {
-            **metadata,
-            "annotations": {**annotations, ORIGINAL_VERSION_ANNOTATION: "v1beta1"},
-        }
-    return {**item, "metadata": metadata, "spec": spec}
+    return {**item, "spec": spec}
 
 
 def _convert_clone_set_spec(spec: Any) -> Any:

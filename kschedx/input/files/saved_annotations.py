@@ -4,7 +4,7 @@ A snapshot is a List that kubectl can read, so a fact such as `metadata.facts.gr
 the annotation "kschedx.io/growth". No other module knows these keys.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
 from msgspec import json
@@ -14,11 +14,13 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
 from kschedx.model.api.facts import NO_FACTS
 from kschedx.model.api.saved_facts import (
+    FieldOwners,
     LastChange,
     ManagerWrite,
     ReplicaGrowth,
     ScalerStatus,
     ScalingStep,
+    TemplateFacts,
 )
 from kschedx.model.snapshot.snapshot import Source, T, key_of
 
@@ -40,7 +42,28 @@ def _as_json(field: str, value_type: Any) -> _SavedFact:
     )
 
 
+def _parse_list(text: str) -> tuple[str, ...]:
+    return tuple(filter(None, text.split(",")))
+
+
+def _parse_pairs(text: str) -> tuple[tuple[str, str], ...]:
+    """Return the pairs in a text such as "a=b,c=". Raises ValueError for any other text."""
+    entries = (entry.split("=") for entry in _parse_list(text))
+    return tuple((name, value) for name, value in entries)
+
+
+def _format_pairs(pairs: Iterable[tuple[str, str]]) -> str:
+    return ",".join(map("=".join, pairs))
+
+
 SAVED_FACTS: Final[Mapping[str, _SavedFact]] = {
+    "kschedx.io/read-as": _SavedFact("original_version"),
+    "kschedx.io/kind-names": _SavedFact("kind_names", _parse_list, ",".join),
+    "kschedx.io/written-by": _SavedFact("writers", _parse_pairs, _format_pairs),
+    "kschedx.io/written-at": _SavedFact("written_at"),
+    "kschedx.io/field-owners": _as_json("field_owners", FieldOwners),
+    "kschedx.io/template": _as_json("template", TemplateFacts),
+    "kschedx.io/unsaved-fields": _SavedFact("unsaved_fields_digest"),
     "kschedx.io/growth": _as_json("growth", ReplicaGrowth),
     "kschedx.io/scaling-steps": _as_json("scaling_steps", tuple[ScalingStep, ...]),
     "kschedx.io/last-change": _as_json("last_change", LastChange),

@@ -23,6 +23,7 @@ from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.input.files.save import trim_snapshot
+from kschedx.input.files.saved_annotations import SAVED_KEYS
 from kschedx.input.redact import public_words, selectors
 from kschedx.input.redact.pseudonyms import (
     LABEL_VALUE,
@@ -31,7 +32,7 @@ from kschedx.input.redact.pseudonyms import (
     StringVisitor,
 )
 from kschedx.model.api.core import ConfigMap, ServiceAccount
-from kschedx.model.api.facts import NO_FACTS
+from kschedx.model.api.facts import NO_FACTS, ObjectFacts
 from kschedx.model.api.label_syntax import label_key_error
 from kschedx.model.api.lease import Lease
 from kschedx.model.api.meta import Object, StringMap
@@ -50,7 +51,7 @@ from kschedx.model.ecosystem.event_phrases import only_phrases
 from kschedx.model.ecosystem.node_groups import CREATOR_LABEL
 from kschedx.model.ecosystem.node_kinds import kind_labels
 from kschedx.model.snapshot import custom_resources, kinds
-from kschedx.model.snapshot.admission.field_owners import deploy_tool_annotations, with_deploy_tool
+from kschedx.model.snapshot.admission.field_owners import possible_deploy_tools, with_deploy_tool
 from kschedx.model.snapshot.allow_list import ANNOTATIONS, Rewriter, T, fields_of_types
 from kschedx.model.snapshot.config_maps import read_status, rename_node_groups
 from kschedx.model.snapshot.events import with_relevant_events
@@ -199,6 +200,17 @@ def _redact_annotations(names: StringVisitor, annotations: Mapping[str, str]) ->
     return redacted
 
 
+def _redact_facts(names: StringVisitor, facts: ObjectFacts) -> ObjectFacts:
+    """Redact the facts that a redacted file keeps, and drop the others."""
+    if facts is NO_FACTS:
+        return facts
+    return ObjectFacts(
+        original_version=facts.original_version and _redact_group(names, facts.original_version),
+        writers=tuple(_redact_label(names, *writer) for writer in facts.writers),
+        written_at=facts.written_at and _redact_time(names, facts.written_at),
+    )
+
+
 def _redact_vpa_updates(names: StringVisitor, text: str) -> str:
     """Redact the name of the VerticalPodAutoscaler in the annotation that it puts on a pod."""
     updates = VpaUpdates.parse(text)
@@ -232,7 +244,7 @@ _REDACTORS: Final[Mapping[TextCategory, Callable[[StringVisitor, Any], Any]]] = 
     TextCategory.EXPRESSION: lambda names, expression: selectors.redact_expression(
         expression, names.word, lambda text: _redact_cel_literal(names, text)
     ),
-    TextCategory.FACTS: lambda names, facts: NO_FACTS,
+    TextCategory.FACTS: _redact_facts,
     TextCategory.FLAVORS: lambda names, flavors: {
         _redact_resource(names, resource): names.text(name, "name")
         for resource, name in flavors.items()
@@ -392,7 +404,8 @@ class Redaction:
         scheduler's `messages`.
         """
         public_values = (value for _, value in public_words.LABELS)
-        allowed = chain(self._names.all(), messages, deploy_tool_annotations(), public_values)
+        tools = (msgspec.json.encode(tool).decode() for tool in possible_deploy_tools())
+        allowed = chain(self._names.all(), messages, tools, public_values)
         safe = set(map(_as_in_json, allowed))
         safe |= _file_format_words()
         for config_map in self.snapshot.all(ConfigMap).values():  # its texts were checked before
@@ -435,7 +448,7 @@ def _as_in_json(text: str) -> bytes:
 def _file_format_words() -> frozenset[bytes]:
     """Return the field names and annotation keys that a snapshot file can contain."""
     fields = {field.encode_name for fields in fields_of_types().values() for field in fields}
-    list_words = {*LIST_ANNOTATIONS, "apiVersion", "items", "kind", "List"}
+    list_words = {*LIST_ANNOTATIONS, *SAVED_KEYS, "apiVersion", "items", "kind", "List"}
     fields |= custom_resources.field_names() | {custom_resources.UNREADABLE}
     return frozenset(word.encode() for word in fields | list_words | ANNOTATIONS.keys())
 

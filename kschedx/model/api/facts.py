@@ -16,11 +16,13 @@ from kschedx.base.record import Record
 if TYPE_CHECKING:
     from kschedx.model.api.pod_links import PodLinks
     from kschedx.model.api.saved_facts import (
+        FieldOwners,
         LastChange,
         ManagerWrite,
         ReplicaGrowth,
         ScalerStatus,
         ScalingStep,
+        TemplateFacts,
     )
 
 FACTS_KEY: Final = "(facts)"
@@ -37,6 +39,23 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
     """The facts about one object or pod template. A default means that the fact does not apply."""
 
     # Facts that a snapshot file saves.
+    original_version: str | None = None
+    """The API version of a Kueue object that kschedx has converted to v1beta2."""
+    kind_names: tuple[str, ...] = ()
+    """The plural and the short names of the kind of an `OtherObject`."""
+    writers: tuple[tuple[str, str], ...] = ()
+    """Who has written a node's labels and annotations, as pairs of a domain and a field manager.
+
+    ("example.com", "agent") means that "agent" has written a key that begins with "example.com/".
+    """
+    written_at: str | None = None
+    """The time of a LimitRange's last change."""
+    field_owners: FieldOwners | None = None
+    """The tool that has applied an object of a snapshot file, and who owns which of its fields."""
+    template: TemplateFacts | None = None
+    """What a workload's pod template uses, and how it differs from the previous revision."""
+    unsaved_fields_digest: str | None = None
+    """The digest of the fields of a revision's template that a snapshot file lacks."""
     growth: ReplicaGrowth | None = None
     """The last rise in a workload's replicas that is shown by other traces than events."""
     scaling_steps: tuple[ScalingStep, ...] = ()
@@ -58,6 +77,19 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
 
     is_draft: bool = False
     """Whether a CI pipeline may still fill in the image and the references of this template."""
+
+    @property
+    def found_on_reading(self) -> ObjectFacts:
+        """Only the facts that stand for parts of the input which are dropped when it is read."""
+        if self is NO_FACTS:
+            return self
+        kept = ObjectFacts(
+            original_version=self.original_version,
+            kind_names=self.kind_names,
+            writers=self.writers,
+            written_at=self.written_at,
+        )
+        return NO_FACTS if kept == NO_FACTS else kept
 
 
 NO_FACTS: Final = ObjectFacts()

@@ -6,13 +6,24 @@ workload last got more replicas, is worked out before saving and kept in `Object
 These types are part of the file format: a field may be added, but not renamed or removed.
 """
 
-from typing import Final
+import re
+from typing import Any, Final
 
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.model.api.field_paths import Path
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.quantity import Quantity, is_quantity, to_milli
 
 UTILIZATION: Final = "averageUtilization"
 AVERAGE: Final = "averageValue"
+HIDDEN_VALUE: Final = "..."
+"""The stand-in for a value that may be a secret, such as that of an environment variable."""
+_AFFINITIES: Final = {
+    "nodeAffinity": "node affinity",
+    "podAffinity": "pod affinity",
+    "podAntiAffinity": "anti-affinity",
+}
+_IN_AFFINITY: Final = lazy_compile(rf"affinity\.({'|'.join(_AFFINITIES)})\.(preferred)?.*\.")
 
 
 class ManagerWrite(Struct, frozen=True):
@@ -101,3 +112,99 @@ class ScalerStatus(Struct, frozen=True):
     measures: tuple[Measure, ...] = ()
     scaled_at: str = ""
     """When the HPA last changed the number of replicas; empty if that is not known."""
+
+
+class FieldOwners(Struct, frozen=True):
+    """The owners of the fields in the spec of one object, in the format of managedFields."""
+
+    by: str = ""
+    """Identifier of the deploy tool, such as Helm, that applied the object; empty if unknown."""
+    server_side: bool | None = None
+    """Whether the object was applied server-side; None if unknown."""
+    own: dict[str, Any] | None = None
+    """The fields that the last apply set; None if unknown."""
+    with_defaults: bool = False
+    """Whether `own`, the fields that the last apply set, also lists API server defaults."""
+    others: dict[str, Any] = {}
+    """The fields that other managers, such as an autoscaler, have set since the last apply."""
+    has_unsaved_others: bool = False
+    """Whether other managers have set fields of the pod template that the snapshot file lacks."""
+    kept: bool = False
+    """Whether the object is protected from pruning. Only older snapshots use this flag."""
+    pruned_last: bool = False
+    """Whether the object is pruned after the others. Only older snapshots use this flag."""
+    eks_add_on: bool = False
+    """Whether EKS manages the object as part of an add-on."""
+    options: tuple[str, ...] | None = None
+    """The codes of the deploy tools' options, such as Prune=false, that the object had.
+
+    None if they were not saved. Then `kept` and `pruned_last` stand in for them.
+    """
+
+
+class TemplateFieldChange(Struct, frozen=True):
+    """A field of a pod template with its former and its new value.
+
+    An empty value means that the field is not set. `path` is like "containers[web].image".
+    """
+
+    path: str
+    before: str = ""
+    after: str = ""
+
+    @property
+    def field_name(self) -> str:
+        return _field_name(self.path)
+
+    @property
+    def segments(self) -> Path:
+        """The path split into its segments, such as ("containers", "[web]", "image")."""
+        # The key of a label may have dots, so it is cut off first and stays one segment.
+        head, *label_key = re.split(
+            r"(?<=nodeSelector)\.|(?<=matchLabels)\.", self.path, maxsplit=1
+        )
+        return *re.findall(r"\[[^\]]*\]|[^.\[]+", head), *label_key
+
+    @property
+    def message(self) -> str:
+        """The change as a phrase, such as "changed runtimeClassName from runc to kata"."""
+        path = self.field_name
+        if not self.after:
+            return f"removed {path}"
+        if HIDDEN_VALUE in (self.before, self.after):
+            return f"{'changed' if self.before else 'set'} {path}"
+        if not self.before:
+            return f"set {path} to {self.after}"
+        old_image, _, old_tag = self.before.rpartition(":")
+        new_image, _, new_tag = self.after.rpartition(":")
+        # A slash after the last colon shows that the colon belongs to a registry's port.
+        are_tags = "/" not in old_tag + new_tag
+        if path.endswith(".image") and old_image and old_image == new_image and are_tags:
+            return f"changed the tag of {path} from {old_tag} to {new_tag}"
+        return f"changed {path} from {self.before} to {self.after}"
+
+
+def _field_name(path: str) -> str:
+    """Return a field's name for a sentence, which is usually its path.
+
+    A long path inside an affinity is shortened to words like "topologyKey of the pod affinity".
+    """
+    match = _IN_AFFINITY.match(path)
+    if match is None:
+        return path
+    rule = _AFFINITIES[match[1]]
+    is_preferred = match[2]
+    label = path.partition("matchLabels.")[2]
+    field = f"label {label}" if label else path.rpartition(".")[2].partition("[")[0]
+    return f"{field} of the {'preferred ' if is_preferred else ''}{rule}"
+
+
+class TemplateFacts(Struct, frozen=True):
+    """What is known about a workload from fields that a saved snapshot does not keep."""
+
+    uses: tuple[str, ...] = ()
+    """The Secrets, ConfigMaps and the ServiceAccount that its pods need, such as "Secret/tls"."""
+    changes: tuple[TemplateFieldChange, ...] = ()
+    """The differences from the previous revision."""
+    changed_at: str | None = None
+    """When the spec was last changed, if managedFields tell."""

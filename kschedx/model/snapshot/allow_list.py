@@ -18,7 +18,6 @@ import msgspec.inspect as types
 from kschedx.base.credentials import without_credentials
 from kschedx.base.record import replace
 from kschedx.model.api.cluster_autoscaler import DAEMON_POD_ANNOTATION, SCALE_UP_DELAY_ANNOTATION
-from kschedx.model.api.facts import NO_FACTS
 from kschedx.model.api.meta import StringMap, Struct
 from kschedx.model.api.optional import (
     ELASTIC_JOB_ANNOTATION,
@@ -26,7 +25,6 @@ from kschedx.model.api.optional import (
     GATED_BY_ANNOTATION,
     GROUP_SIZE_ANNOTATION,
     MIN_PARALLELISM_ANNOTATION,
-    ORIGINAL_VERSION_ANNOTATION,
 )
 from kschedx.model.api.pod import PodCondition
 from kschedx.model.api.quantity import is_quantity
@@ -69,8 +67,6 @@ from kschedx.model.snapshot.custom_resources import (
     Leaf,
     change_pod_setting,
 )
-from kschedx.model.snapshot.managed_fields import NODE_WRITERS, WRITTEN_AT
-from kschedx.model.snapshot.other_objects import KIND_NAMES
 from kschedx.model.snapshot.texts import TextCategory
 
 T = TypeVar("T", bound=Struct)
@@ -352,14 +348,10 @@ ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
     GATED_BY_ANNOTATION: TextCategory.NAME,
     GROUP_SIZE_ANNOTATION: TextCategory.NUMBER,
     MIN_PARALLELISM_ANNOTATION: TextCategory.NUMBER,
-    ORIGINAL_VERSION_ANNOTATION: TextCategory.GROUP,
     RELEASE_NAME: TextCategory.NAME,
     AUTOPILOT_ADJUSTMENT: TextCategory.PRESENCE,
     VPA_UPDATES: TextCategory.VPA_UPDATES,
     STARTUP_BOOST: TextCategory.PRESENCE,
-    NODE_WRITERS: TextCategory.SELECTOR,
-    WRITTEN_AT: TextCategory.TIME,
-    KIND_NAMES: TextCategory.WORDS,
     RELEASE_NAMESPACE: TextCategory.NAME,
     TRACKING_ID: TextCategory.TRACKING_ID,
     "scheduling.k8s.io/group-name": TextCategory.NAME,
@@ -571,7 +563,7 @@ def _allowed_policy(spec: ValidatingPolicySpec) -> ValidatingPolicySpec:
 _ALLOW_LIST_CONVERSIONS: Final[Mapping[TextCategory, Conversion]] = {
     TextCategory.ANNOTATIONS: _allowed_annotations,
     TextCategory.CONFIGURATION: _allowed_configuration,
-    TextCategory.FACTS: lambda facts: NO_FACTS,
+    TextCategory.FACTS: lambda facts: facts.found_on_reading,
     TextCategory.MESSAGE: lambda message: "",
     TextCategory.PHRASES: only_phrases,
     TextCategory.POD_CONDITION: _allowed_condition,

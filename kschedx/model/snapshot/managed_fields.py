@@ -1,4 +1,4 @@
-"""Summarizes the `metadata.managedFields` of nodes and LimitRanges in a few annotations.
+"""Summarizes the `metadata.managedFields` of nodes and LimitRanges in a few facts.
 
 managedFields show who has changed what, and when. That helps to answer why a pod no longer fits,
 for example because a node was tainted ten minutes ago. They are too large to keep, so the useful
@@ -20,16 +20,8 @@ from kschedx.model.api.meta import Object, Struct, with_facts
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.saved_facts import ManagerWrite
-from kschedx.model.snapshot.snapshot import Original, with_annotation
+from kschedx.model.snapshot.snapshot import Original
 
-NODE_WRITERS: Final = "kschedx.io/written-by"
-"""A node's annotation with entries "DOMAIN=MANAGER", separated by commas.
-
-"example.com=agent" means that the field manager "agent" has written a label or an annotation whose
-key begins with "example.com/".
-"""
-WRITTEN_AT: Final = "kschedx.io/written-at"
-"""A LimitRange's annotation with the time of its last change."""
 _SCHEDULING_FIELDS: Final = ("spec.unschedulable", "spec.taints")
 """The fields of a node's spec that affect scheduling."""
 _JOINING_PERIOD: Final = timedelta(seconds=20)
@@ -128,10 +120,10 @@ def added_taint_field(key: str) -> str:
 
 
 def _with_last_write(item: Object, original: Original | msgspec.Raw) -> Object:
-    """Return the object with the annotation WRITTEN_AT, if its managedFields have a time."""
+    """Return the object with the time of its last change, if its managedFields have one."""
     entries = _decode_original(original).metadata.managed_fields
     time = max((entry.time or "" for entry in entries), default="")
-    return with_annotation(item, WRITTEN_AT, time) if time else item
+    return with_facts(item, written_at=time) if time else item
 
 
 def _with_writers(node: Object, original: Original | msgspec.Raw) -> Object:
@@ -139,15 +131,15 @@ def _with_writers(node: Object, original: Original | msgspec.Raw) -> Object:
     decoded = _decode_original(original)
     if writes := tuple(_writes_since_joining(node, decoded)):
         node = with_facts(node, later_writes=writes)
-    writers: set[str] = set()
+    writers: set[tuple[str, str]] = set()
     for entry in decoded.metadata.managed_fields:
         if entry.manager.startswith(_GENERIC_MANAGERS) or not _PLAIN_NAME.fullmatch(entry.manager):
             continue
         for key in (*entry.fields_v1.metadata.labels, *entry.fields_v1.metadata.annotations):
             domain = key.removeprefix("f:").rpartition("/")[0]
             if _PLAIN_NAME.fullmatch(domain):
-                writers.add(f"{domain}={entry.manager}")
-    return with_annotation(node, NODE_WRITERS, ",".join(sorted(writers))) if writers else node
+                writers.add((domain, entry.manager))
+    return with_facts(node, writers=tuple(sorted(writers, key="=".join))) if writers else node
 
 
 def _writes_since_joining(node: Object, decoded: _DecodedObject) -> Iterator[ManagerWrite]:
@@ -187,14 +179,4 @@ MANAGED_FIELDS_SUMMARIZERS: Final[
     Node: _with_writers,
     LimitRange: _with_last_write,
 }
-"""For each kind, the function that takes an object and its original, and adds the annotations."""
-
-
-def writers_of(node: Object) -> list[tuple[str, str]]:
-    """Return (domain, field manager) for the node's labels and annotations."""
-    writers = []
-    for entry in node.metadata.annotations.get(NODE_WRITERS, "").split(","):
-        if entry:
-            domain, _, manager = entry.partition("=")
-            writers.append((domain, manager))
-    return writers
+"""For each kind, the function that takes an object and its original, and sets the facts."""

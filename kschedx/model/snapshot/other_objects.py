@@ -13,7 +13,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.model.api.convert import WrongTypeError, convert
 from kschedx.model.api.event import Event
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.node import Node
 from kschedx.model.api.other_object import GenericStatus, OtherObject
 from kschedx.model.api.pod import Pod
@@ -23,8 +23,6 @@ from kschedx.model.ecosystem.drift import undoes_patches
 from kschedx.model.snapshot.kinds import POD_OWNERS, find_kind, is_group_meant
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
-KIND_NAMES: Final = "kschedx.io/kind-names"
-"""The annotation with the plural and the short names of an object's kind, separated by commas."""
 FAILED_PHASES: Final = lazy_compile(r"(?i)fail|error|degraded|lost|invalid")
 """Pattern of a `status.phase` that reports a failure."""
 _KEPT_METADATA: Final = (
@@ -65,7 +63,6 @@ def reduce_to_other_object(
     metadata = {key: full_metadata[key] for key in _KEPT_METADATA if key in full_metadata}
     metadata["name"] = OtherObject.name_of(api_version, kind, full_metadata["name"])
     metadata["namespace"] = full_metadata.get("namespace") or "default"
-    metadata["annotations"] = {KIND_NAMES: ",".join(names)} if names else {}
     # Each CRD defines `status` in its own way, so a field is kept only if it has the usual type.
     status = {}
     for key in ("phase", "observedGeneration", "conditions"):
@@ -77,6 +74,7 @@ def reduce_to_other_object(
     except WrongTypeError:
         return None
     full_kind = item.name.partition("/")[0]
+    item = with_facts(item, kind_names=tuple(names))
     return replace(item, undoes_patches=undoes_patches(full_kind, value))
 
 
@@ -92,8 +90,8 @@ def with_full_kind(target: str, snapshot: Snapshot) -> str:
     if not slash or find_kind(word) is not None or snapshot.get(Pod, target) is not None:
         return target
     for item in snapshot.all(OtherObject).values():
-        kind_names = item.metadata.annotations.get(KIND_NAMES, "").split(",")
-        if name and name in kind_names and is_group_meant(group, item.identity[0]):
+        kind_names = item.metadata.facts.kind_names
+        if name in kind_names and is_group_meant(group, item.identity[0]):
             full_kind = item.name.partition("/")[0]
             return f"{full_kind}/{rest}"
     return target

@@ -7,9 +7,9 @@ someone else has set, and `kubectl replace` removes it.
 from enum import Enum, auto
 
 from kschedx.base.record import Record
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.schema import Value
 from kschedx.model.ecosystem.deploy_tools import HELM, DeployTool
-from kschedx.model.snapshot.admission.field_owners import FieldOwners
 
 
 class Verb(Enum):

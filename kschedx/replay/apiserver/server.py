@@ -23,6 +23,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release, is_older
 from kschedx.model.api.reply import Reply
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, ValidationFault
@@ -37,7 +38,6 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.admission.field_owners import FieldOwners
 from kschedx.model.snapshot.admission.unread_fields import (
     describe_added_settings,
     with_start_in_template,

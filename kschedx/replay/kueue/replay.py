@@ -32,7 +32,7 @@ from kschedx.model.api.kueue import (
     ResourceFlavor,
     TopologyRequest,
 )
-from kschedx.model.api.optional import ELASTIC_JOB_ANNOTATION, ORIGINAL_VERSION_ANNOTATION
+from kschedx.model.api.optional import ELASTIC_JOB_ANNOTATION
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.scheduling import RuntimeClass
 from kschedx.model.snapshot.kueue_settings import kueue_settings
@@ -332,7 +332,7 @@ class GapFinder:
             yield UncheckedPart(KueueGap.REPORTED_INACTIVE, not_active.reason)
         if spec.admission_scope.admission_mode == "UsageBasedAdmissionFairSharing":
             yield UncheckedPart(KueueGap.ADMISSION_FAIR_SHARING, queue.name)
-        if version := queue.item.metadata.annotations.get(ORIGINAL_VERSION_ANNOTATION):
+        if version := queue.item.metadata.facts.original_version:
             yield UncheckedPart(KueueGap.OLD_VERSION, version, makes_verdict_uncertain=False)
         checks = spec.admission_checks_strategy.admission_checks
         for check in checks:

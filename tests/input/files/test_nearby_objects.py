@@ -15,7 +15,6 @@ from kschedx.model.api.other_object import GenericStatus, OtherObject
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.replicaset import ReplicaSet
-from kschedx.model.snapshot.managed_fields import writers_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.input.live.troubled_cluster import Raw, custom, event, item, pending
 from tests.model.snapshot.rollouts import owned_rollout, stuck_rollout, template
@@ -139,14 +138,17 @@ def test_writers_of_a_node_are_kept_by_domain(tmp_path: Path) -> None:
     ]
     expected = [("gpu.example.com", "finder"), ("net.example.com", "net-agent")]
 
-    assert writers_of(read(tmp_path, written_node(entries)).all(Node)["n1"]) == expected
-    assert writers_of(saved(tmp_path).all(Node)["n1"]) == expected
+    assert (
+        list(read(tmp_path, written_node(entries)).all(Node)["n1"].metadata.facts.writers)
+        == expected
+    )
+    assert list(saved(tmp_path).all(Node)["n1"].metadata.facts.writers) == expected
     assert "finder" not in repr(saved(tmp_path, "--redact"))
 
 
 @pytest.mark.parametrize("entries", [None, "a", [None], [{"manager": 1}], [{"fieldsV1": []}]])
 def test_unreadable_managed_fields_give_no_writers(entries: Any, tmp_path: Path) -> None:
-    assert writers_of(read(tmp_path, written_node(entries)).all(Node)["n1"]) == []
+    assert list(read(tmp_path, written_node(entries)).all(Node)["n1"].metadata.facts.writers) == []
 
 
 def test_lease_is_saved_unless_the_snapshot_is_redacted(tmp_path: Path) -> None:

@@ -7,8 +7,9 @@ import pytest
 
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.pod_fields import POD_FIELDS, RuleKind, Trait, fields_with, rule_path_pattern
+from kschedx.model.api.saved_facts import HIDDEN_VALUE
 from kschedx.model.cluster.mutations.mutation import Mutation
-from kschedx.model.cluster.workloads.revisions import HIDDEN_VALUE, template_changes
+from kschedx.model.cluster.workloads.revisions import template_changes
 from kschedx.model.cluster.workloads.template_differences import placement_rules
 from kschedx.model.ecosystem.kueue_integrations import pod_shape
 from kschedx.model.ecosystem.owner_kind import PLACEMENT

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.model.cluster.workloads.revisions import TemplateFieldChange
+from kschedx.model.api.saved_facts import TemplateFieldChange
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 
 from kschedx.input.files.load import read_files
+from kschedx.model.api.saved_facts import TemplateFacts
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.cluster.workloads.revisions import TEMPLATE_FACTS, TemplateFacts, template_facts
+from kschedx.model.cluster.workloads.revisions import template_facts
 from tests.cli.hostile_text import BAD, CI_COMMAND
 from tests.input.live.troubled_cluster import Raw, item
 from tests.model.snapshot.rollouts import owned_rollout, stuck_rollout, template
@@ -88,15 +89,11 @@ def test_required_objects_of_a_template_are_saved_by_name(tmp_path: Path) -> Non
     assert facts_in(dump).uses == facts_in(save(dump)).uses == ("Secret/db",)
 
 
-@pytest.mark.parametrize("annotation", [None, "", "[]", '{"changes": 1}', '{"a":' + "[" * 100_000])
-def test_snapshot_without_readable_facts_compares_the_fields_that_it_has(
-    annotation: str | None, tmp_path: Path
-) -> None:
+def test_snapshot_without_the_facts_compares_the_fields_that_it_has(tmp_path: Path) -> None:
     saved = save(write(tmp_path, stuck_rollout(template(), template(image="app:2", args=["a"]))))
     content = json.loads(saved.read_text())
     (notes,) = (o["metadata"]["annotations"] for o in content["items"] if o["kind"] == "Deployment")
-    del notes[TEMPLATE_FACTS]
-    notes |= {} if annotation is None else {TEMPLATE_FACTS: annotation}
+    del notes["kschedx.io/template"]
     saved.write_text(json.dumps(content))
 
     assert [change.path for change in facts_in(saved).changes] == [f"{MAIN}.image"]

@@ -7,8 +7,8 @@ import pytest
 from kschedx.answers.question.targets import find_object_by_name
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
+from kschedx.model.api.saved_facts import TemplateFieldChange
 from kschedx.model.cluster.wording.units import Unit
-from kschedx.model.cluster.workloads.revisions import TemplateFieldChange
 from kschedx.model.snapshot.kinds import find_kind
 from tests.builders import snapshot
 from tests.questions import answer_to, ask

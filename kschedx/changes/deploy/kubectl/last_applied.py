@@ -21,6 +21,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
+from kschedx.model.snapshot.admission.field_owners import applying_tool
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import RequestedObject
@@ -48,7 +49,7 @@ def last_applied_manifest(item: Object, server: Server) -> Value:
     if (
         owners.own is None
         or owners.server_side is not False
-        or owners.deploy_tool.remembers_releases
+        or applying_tool(owners).remembers_releases
     ):
         problem = f"the input lacks the last applied manifest of {name}"
         raise UndecidedError(problem, DoubtCode.NOT_READ, subject=Uncertainty.LAST_APPLIED.of(name))
@@ -79,7 +80,7 @@ class SetLastApplied(ChangingCommand, kw_only=True):
             name = ObjectName.of(item)
             earlier = last_applied_manifest(item, server)
             owners = server.known.field_owners(name, server.known.version_of(item))
-            if owners.server_side or owners.deploy_tool.remembers_releases:
+            if owners.server_side or applying_tool(owners).remembers_releases:
                 raise UndecidedError(
                     f"{name} was not last written by a client-side apply",
                     subject=Uncertainty.EARLIER_WRITER.of(name),

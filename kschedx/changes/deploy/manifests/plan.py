@@ -29,6 +29,7 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange, ResourceQuota
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.storage import StorageClass
 from kschedx.model.api.workloads.kruise import IN_PLACE
 from kschedx.model.api.workloads.replicaset import ReplicaSet
@@ -41,7 +42,7 @@ from kschedx.model.ecosystem.deploy_tools import (
     DeployTool,
 )
 from kschedx.model.ecosystem.tool_options import ToolOption
-from kschedx.model.snapshot.admission.field_owners import FieldOwners, deployer_of
+from kschedx.model.snapshot.admission.field_owners import applying_tool, deployer_of
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import unknown_fields_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, ROLLED_OUT
@@ -183,10 +184,10 @@ class ApplyPlan(Record, dict=True):
         """Return the tool that has deployed an object, and so decides whether it is pruned."""
         # In a repository, an object such as an Argo CD Application names the tool.
         declared_tool = self.base and self.base.deployer(ObjectName.of(stored).as_tuple).tool
-        observed_tool = deployer_of(stored, self.before).deploy_tool
+        observed_tool = applying_tool(deployer_of(stored, self.before))
         # If an object other than a workload shows no tool, assume the tool of the workloads.
         if observed_tool is UNKNOWN_TOOL and not isinstance(stored, APPLIED_WORKLOADS):
-            observed_tool = self.release_owners.deploy_tool
+            observed_tool = applying_tool(self.release_owners)
         return declared_tool or observed_tool
 
     def application_option(

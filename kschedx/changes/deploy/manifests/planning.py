@@ -28,6 +28,7 @@ from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.release import Release
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
@@ -37,7 +38,7 @@ from kschedx.model.ecosystem.deploy_tools import (
     release_of,
 )
 from kschedx.model.ecosystem.tool_options import ARGO_CD_HOOK
-from kschedx.model.snapshot.admission.field_owners import FieldOwners, field_owners
+from kschedx.model.snapshot.admission.field_owners import applying_tool, field_owners
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields
@@ -79,7 +80,7 @@ def plan_apply(
     stored = _stored_workloads((*change.manifests.items, *last_applied), cluster)
     owners = [field_owners(item, cluster) for item in stored]
     release = next(
-        (owner for owner in owners if owner.deploy_tool is not UNKNOWN_TOOL), FieldOwners()
+        (owner for owner in owners if applying_tool(owner) is not UNKNOWN_TOOL), FieldOwners()
     )
     server_side = change.server_side
     if server_side is None and _has_left_server_side(stored, owners):
@@ -88,7 +89,7 @@ def plan_apply(
         release = replace(release, server_side=server_side)
 
     # If the cluster shows no tool, a hook of Argo CD among the manifests does.
-    hook_tool = release.deploy_tool
+    hook_tool = applying_tool(release)
     if hook_tool is UNKNOWN_TOOL and any(
         ARGO_CD_HOOK.key in item.metadata.annotations for item in change.manifests.items
     ):
@@ -104,7 +105,7 @@ def plan_apply(
         removes_if_owner_unknown=assume_removal,
         may_replace_variables=True,
     )
-    sync = Sync(cluster, manifests, server, change.base, method, release.deploy_tool)
+    sync = Sync(cluster, manifests, server, change.base, method, applying_tool(release))
     # The deletions are worked out on a plan that has no targets and no deletions yet.
     plan = ApplyPlan(cluster, manifests, sync, targets=(), release_owners=release, base=change.base)
     candidates = (*last_applied, *_dropped_scalers(change, last_applied, cluster))
@@ -186,7 +187,7 @@ def _has_left_server_side(stored: Sequence[Object], owners: Sequence[FieldOwners
     whereas a server-side apply marks all.
     """
     is_one_release = len({release_of(item, item) for item in stored} - {""}) == 1
-    modes = {owner.server_side for owner in owners if owner.deploy_tool.remembers_releases}
+    modes = {owner.server_side for owner in owners if applying_tool(owner).remembers_releases}
     return is_one_release and modes >= {True, False}
 
 
@@ -324,7 +325,7 @@ def _unread_deletions(change: ManifestChange, plan: ApplyPlan) -> Iterator[Write
             manifest.metadata_object
         ):
             continue
-        tool = change.base.deployer(key).tool or plan.release_owners.deploy_tool
+        tool = change.base.deployer(key).tool or applying_tool(plan.release_owners)
         prunes = tool.remembers_releases if change.prune is None else change.prune
         options = ObjectOptions(plan.before, None, last_applied=manifest.metadata_object)
         name = ObjectName(*key)

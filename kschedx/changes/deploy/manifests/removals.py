@@ -16,6 +16,7 @@ from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.target import Target
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD
+from kschedx.model.snapshot.admission.field_owners import applying_tool
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.rows.row import Label, Row
 
@@ -124,9 +125,10 @@ def _rows_on_deletions(
         )
     if unprotected:
         options = "--prune or --no-prune" if change.base else "--base, --prune or --no-prune"
+        tool = applying_tool(keeping.release_owners)
         yield Row(
             Label.UNSURE,
-            f"whether {keeping.release_owners.deploy_tool.name} deletes {join_names(unprotected)}, "
+            f"whether {tool.name} deletes {join_names(unprotected)}, "
             f"which the manifests no longer have: use {options}",
         )
 

@@ -24,6 +24,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import replicas_of, templates_of
+from kschedx.model.snapshot.admission.field_owners import applying_tool
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
@@ -227,7 +228,7 @@ class Scalers(Record, dict=True):
     def _cause_of_drop(self, before: Object) -> tuple[str, ReplicasReset]:
         """Return why the apply lowers the replicas, as a clause for the user and as facts."""
         owners = self.sync.field_owners(before)
-        tool = owners.deploy_tool
+        tool = applying_tool(owners)
         # Helm compares with its last release, and the others with an annotation.
         has_annotation = not tool.remembers_releases and not owners.server_side
         stated = _replicas_in_manifest(before, self.sync.manifests.all_objects)

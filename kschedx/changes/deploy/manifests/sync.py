@@ -22,6 +22,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.release import Release
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
@@ -29,7 +30,7 @@ from kschedx.model.api.validation import ValidationFault
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import UNKNOWN_TOOL, DeployTool
 from kschedx.model.snapshot.admission.field_owners import (
-    FieldOwners,
+    applying_tool,
     deployer_of,
     field_owners,
     server_side_manager_of,
@@ -69,7 +70,7 @@ class DryRunMethods(Record, dict=True):
         deployer = self.manifests.deployer(manifest.key)
         example = self._object_that_shows_tool(manifest, old)
         owners = field_owners(example, self.stored) if example else FieldOwners()
-        tool = deployer.tool or owners.deploy_tool
+        tool = deployer.tool or applying_tool(owners)
         server_side = method.mode.merges_server_side(owners)
         if method.mode is ApplyMode.SERVER_SIDE_BY_DEFAULT:
             server_side = True
@@ -92,7 +93,7 @@ class DryRunMethods(Record, dict=True):
         That is `old` if it is a workload or names its tool. Otherwise it is a workload of the
         same release, application or folder, if the cluster has one.
         """
-        shows_tool = old and deployer_of(old, self.stored).deploy_tool is not UNKNOWN_TOOL
+        shows_tool = old and applying_tool(deployer_of(old, self.stored)) is not UNKNOWN_TOOL
         if shows_tool or isinstance(old, APPLIED_WORKLOADS):
             return old
         return self._workload_by_deployer.get(self.manifests.deployer(manifest.key).name, old)
@@ -139,7 +140,9 @@ class Sync(Record, dict=True):
         """Return who owns a stored object's fields, and whether its next apply is server-side."""
         owners = field_owners(item, self.stored)
         manifest = self.manifests.documents.get(ObjectName.of(item).as_tuple)
-        method = self._method_for(manifest, item, owners.deploy_tool) if manifest else self.method
+        method = (
+            self._method_for(manifest, item, applying_tool(owners)) if manifest else self.method
+        )
         return replace(owners, server_side=method.mode.merges_server_side(owners))
 
     def _options(self, manifest: Manifest, old: Object | None) -> ObjectOptions:
@@ -237,7 +240,7 @@ class Sync(Record, dict=True):
         """Send one manifest to `server`. Return None if an option makes the tool skip it."""
         named = as_named(manifest)
         old = server.find_stored(named)
-        tool = deployer_of(old, self.stored).deploy_tool if old else UNKNOWN_TOOL
+        tool = applying_tool(deployer_of(old, self.stored)) if old else UNKNOWN_TOOL
         if tool is UNKNOWN_TOOL and not isinstance(old, APPLIED_WORKLOADS):
             tool = self.tool
         tool = self.manifests.deployer(manifest.key).tool or tool

@@ -39,6 +39,7 @@ from kschedx.model.cluster.workloads.ownership import (
 )
 from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.snapshot.admission.defaults import apply_defaults, with_referenced_template
+from kschedx.model.snapshot.admission.field_owners import applying_tool
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -156,7 +157,7 @@ def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
             field.removeprefix("spec.") for field in write.validation.overwritten_fields
         ),
         # The name of the apply that fails on the conflict, such as "helm upgrade"; empty if none.
-        conflicting_command=sync.field_owners(before).deploy_tool.stops_at_conflicts
+        conflicting_command=applying_tool(sync.field_owners(before)).stops_at_conflicts
         if has_conflict
         else "",
     )

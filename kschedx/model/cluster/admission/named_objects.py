@@ -11,17 +11,14 @@ from typing import Final
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import PodSpec
+from kschedx.model.api.saved_facts import TemplateFacts
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.cluster.workloads.ownership import owner_of
-from kschedx.model.cluster.workloads.revisions import (
-    TEMPLATE_FACTS,
-    TemplateFacts,
-    previous_revision,
-)
+from kschedx.model.cluster.workloads.revisions import previous_revision
 from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
 NO_SERVICE_ACCOUNT: Final = "service-account-missing"
 KINDS_BY_REFUSAL_CODE: Final[Mapping[str, type[Object]]] = {
@@ -65,19 +62,19 @@ def named_object_exists(
 def _saved_account(item: Object, snapshot: Snapshot) -> str | None:
     """Return the ServiceAccount that a snapshot file records for an object; None if unknown.
 
-    The file has an annotation on a workload that lists the objects that its pods use, and the
+    The file's facts about a workload list the objects that its pods use, and the
     differences from the previous revision. So the previous revision, such as an old ReplicaSet, has
     the workload's account if those differences are recorded and do not include the account.
     """
-    annotated = item
+    described = item
     if isinstance(item, Revision) and (owner := owner_of(item.metadata)):
         kind = WORKLOADS_BY_NAME.get(owner.kind)
         workload = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
         if workload is not None and item is previous_revision(workload, snapshot):
-            annotated = workload
-    facts = decode_annotation(annotated, TEMPLATE_FACTS, TemplateFacts) or TemplateFacts()
+            described = workload
+    facts = described.metadata.facts.template or TemplateFacts()
 
-    is_previous_revision = annotated is not item
+    is_previous_revision = described is not item
     if is_previous_revision:
         account_changed = any(change.path == "serviceAccountName" for change in facts.changes)
         if account_changed or not facts.changes:

@@ -28,10 +28,10 @@ from kschedx.model.cluster.workloads.ownership import is_part_of_workload, pods_
 from kschedx.model.cluster.workloads.revisions import revisions_of
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.cluster.workloads.workload_progress import active_pods
-from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
+from kschedx.model.snapshot.admission.field_owners import last_applied_manifest
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import writes_in
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
 _DESIRED_REPLICAS: Final = "deployment.kubernetes.io/desired-replicas"
 """The annotation in which a ReplicaSet keeps the replicas of its Deployment."""
@@ -152,7 +152,7 @@ class ScalingHistory(Record, dict=True):
         if len(self._revisions) > 1:
             annotations = self._revisions[1].metadata.annotations
             counts.append(parse_integer(annotations.get(_DESIRED_REPLICAS, "")))
-        manifest = decode_annotation(self.workload, LAST_APPLIED, dict)
+        manifest = last_applied_manifest(self.workload)
         counts.append(value_at(manifest, "spec.replicas"))
         recorded = next((count for count in counts if type(count) is int), None)
         return recorded if recorded is not None and 0 <= recorded < self.workload.replicas else None

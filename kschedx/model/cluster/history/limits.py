@@ -15,11 +15,11 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.quantity import Quantity, is_quantity, to_nano
 from kschedx.model.api.saved_facts import LastChange, ManagerWrite
-from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
+from kschedx.model.snapshot.admission.field_owners import last_applied_manifest
 from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import writes_in
-from kschedx.model.snapshot.snapshot import Original, Snapshot, decode_annotation
+from kschedx.model.snapshot.snapshot import Original, Snapshot
 
 _LIMITING_FIELDS: Final[Mapping[type[Object], str]] = {
     ResourceQuota: "spec.hard",
@@ -65,7 +65,7 @@ def _writes_of_fields(original: Original, prefix: str) -> Iterator[ManagerWrite]
 
 def _earlier_amounts(quota: ResourceQuota) -> dict[str, Quantity]:
     """Return the amounts in the quota's last applied manifest that differ from `spec.hard`."""
-    applied = value_at(decode_annotation(quota, LAST_APPLIED, dict), "spec.hard")
+    applied = value_at(last_applied_manifest(quota), "spec.hard")
     if not isinstance(applied, dict):
         return {}
     amounts: dict[str, Quantity] = {}

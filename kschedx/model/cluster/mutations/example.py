@@ -52,7 +52,6 @@ from kschedx.model.snapshot.admission.admit import (
 )
 from kschedx.model.snapshot.admission.defaults import pod_defaults
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
-from kschedx.model.snapshot.managed_fields import WRITTEN_AT
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _CONTROLLER_LABEL_PREFIXES: Final = (
@@ -326,7 +325,7 @@ def _is_former_default(change: ChangedAmount, pod: Pod, admission: Admission) ->
         for limit_range in admission.limit_ranges.get(pod.namespace, ())
         if (limit_range.metadata.creation_timestamp or "") <= created
     ]
-    write_times = [metadata.annotations.get(WRITTEN_AT, "") for metadata in older_ranges]
+    write_times = [metadata.facts.written_at or "" for metadata in older_ranges]
     ranges_are_unchanged = write_times and all(write_times) and max(write_times) <= created
     if change.in_template is not None or ranges_are_unchanged:
         return False  # a default only fills a gap, and the present defaults were ruled out before

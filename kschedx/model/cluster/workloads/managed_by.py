@@ -33,6 +33,7 @@ from kschedx.model.ecosystem.drift import (
     DriftRule,
 )
 from kschedx.model.ecosystem.tool_options import FLUX_MERGE
+from kschedx.model.snapshot.admission.field_owners import applying_tool
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -79,7 +80,7 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
     from kschedx.model.snapshot.admission.object_options import ObjectOptions
 
     deployer = deployer_of(item, snapshot)
-    tool = deployer.deploy_tool
+    tool = applying_tool(deployer)
     # Kubernetes' add-on manager keeps applying the objects with this label.
     if item.metadata.labels.get(ADD_ON_MODE) == "Reconcile":
         return _ADD_ON

@@ -6,10 +6,9 @@ ReplicaSet of a Deployment, or a ControllerRevision of a StatefulSet or DaemonSe
 compared as maps from field paths to values, and values that may be secrets are hidden.
 
 A saved snapshot file lacks most fields of a template. So the results of the comparison, and the
-objects that the template refers to, are saved as `TemplateFacts` in an annotation.
+objects that the template refers to, are saved as `TemplateFacts`.
 """
 
-import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -18,12 +17,12 @@ from kschedx.base.caching import cached_for_last
 from kschedx.base.credentials import without_credentials
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.model.api.field_paths import Path
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Struct
+from kschedx.model.api.meta import with_facts
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_fields import Trait, fields_without
+from kschedx.model.api.saved_facts import HIDDEN_VALUE, TemplateFacts, TemplateFieldChange
 from kschedx.model.api.workloads.leaderworkerset import TEMPLATE_REVISION_LABEL
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.revision import ControllerRevision, Revision
@@ -38,12 +37,8 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_by_owner, pods_of
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import ROLLED_OUT
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, key_of, with_annotation
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
-TEMPLATE_FACTS: Final = "kschedx.io/template"
-"""The annotation that holds a workload's `TemplateFacts` in a saved snapshot."""
-HIDDEN_VALUE: Final = "..."
-"""The stand-in for a value that may be a secret, such as that of an environment variable."""
 _REVISION_ANNOTATION: Final = "deployment.kubernetes.io/revision"
 _SCHEDULING_FIELDS: Final = "|".join(field.name for field in fields_without(Trait.HAS_OTHER_PARTS))
 """A pattern for the fields of a pod spec that have only settings for scheduling, and no secrets."""
@@ -77,86 +72,12 @@ _REFERENCES: Final = {
     "ServiceAccount": lazy_compile(r"^serviceAccountName$"),
 }
 """For each kind of thing that a template can refer to, the paths of the fields that name it."""
-_AFFINITIES: Final = {
-    "nodeAffinity": "node affinity",
-    "podAffinity": "pod affinity",
-    "podAntiAffinity": "anti-affinity",
-}
-_IN_AFFINITY: Final = lazy_compile(rf"affinity\.({'|'.join(_AFFINITIES)})\.(preferred)?.*\.")
-
-
-class TemplateFieldChange(Struct, frozen=True):
-    """A field of a pod template with its former and its new value.
-
-    An empty value means that the field is not set. `path` is like "containers[web].image".
-    """
-
-    path: str
-    before: str = ""
-    after: str = ""
-
-    @property
-    def field_name(self) -> str:
-        return _field_name(self.path)
-
-    @property
-    def segments(self) -> Path:
-        """The path split into its segments, such as ("containers", "[web]", "image")."""
-        # The key of a label may have dots, so it is cut off first and stays one segment.
-        head, *label_key = re.split(
-            r"(?<=nodeSelector)\.|(?<=matchLabels)\.", self.path, maxsplit=1
-        )
-        return *re.findall(r"\[[^\]]*\]|[^.\[]+", head), *label_key
-
-    @property
-    def message(self) -> str:
-        """The change as a phrase, such as "changed runtimeClassName from runc to kata"."""
-        path = self.field_name
-        if not self.after:
-            return f"removed {path}"
-        if HIDDEN_VALUE in (self.before, self.after):
-            return f"{'changed' if self.before else 'set'} {path}"
-        if not self.before:
-            return f"set {path} to {self.after}"
-        old_image, _, old_tag = self.before.rpartition(":")
-        new_image, _, new_tag = self.after.rpartition(":")
-        # A slash after the last colon shows that the colon belongs to a registry's port.
-        are_tags = "/" not in old_tag + new_tag
-        if path.endswith(".image") and old_image and old_image == new_image and are_tags:
-            return f"changed the tag of {path} from {old_tag} to {new_tag}"
-        return f"changed {path} from {self.before} to {self.after}"
-
-
-def _field_name(path: str) -> str:
-    """Return a field's name for a sentence, which is usually its path.
-
-    A long path inside an affinity is shortened to words like "topologyKey of the pod affinity".
-    """
-    match = _IN_AFFINITY.match(path)
-    if match is None:
-        return path
-    rule = _AFFINITIES[match[1]]
-    is_preferred = match[2]
-    label = path.partition("matchLabels.")[2]
-    field = f"label {label}" if label else path.rpartition(".")[2].partition("[")[0]
-    return f"{field} of the {'preferred ' if is_preferred else ''}{rule}"
-
-
-class TemplateFacts(Struct, frozen=True):
-    """What is known about a workload from fields that a saved snapshot does not keep."""
-
-    uses: tuple[str, ...] = ()
-    """The Secrets, ConfigMaps and the ServiceAccount that its pods need, such as "Secret/tls"."""
-    changes: tuple[TemplateFieldChange, ...] = ()
-    """The differences from the previous revision."""
-    changed_at: str | None = None
-    """When the spec was last changed, if managedFields tell."""
 
 
 def template_facts(workload: Workload, snapshot: Snapshot) -> TemplateFacts:
-    """Return a workload's facts, from its full manifest or else from the saved annotation."""
+    """Return a workload's facts, from its full manifest or else as they were saved."""
     original = snapshot.original_document(workload)
-    if original is None and (saved := decode_annotation(workload, TEMPLATE_FACTS, TemplateFacts)):
+    if original is None and (saved := workload.metadata.facts.template):
         return saved
     fields = _flatten_template(value_at(original, "spec.template"))
     uses = set()
@@ -196,8 +117,8 @@ def changes_since(
     after = value_at(snapshot.original_document(workload), "spec.template")
     if before and after:
         return compare_templates(before, after)
-    # The annotation stands in for a missing manifest. It compares only with the previous revision.
-    saved = None if after else decode_annotation(workload, TEMPLATE_FACTS, TemplateFacts)
+    # The saved facts stand in for a missing manifest. They compare only with the previous revision.
+    saved = None if after else workload.metadata.facts.template
     if saved and saved.changes and revision is previous_revision(workload, snapshot):
         return saved.changes
     return template_changes(template_of_revision(revision), workload.template)
@@ -284,13 +205,13 @@ def compare_templates(before: Any, after: Any) -> tuple[TemplateFieldChange, ...
 
 
 def with_template_facts(saved: Snapshot, source: Snapshot, *, with_messages: bool) -> Snapshot:
-    """Annotate the workloads of a snapshot that is about to be saved with their `TemplateFacts`.
+    """Give the workloads of a snapshot that is about to be saved their `TemplateFacts`.
 
     The facts come from `source`, which still has the full manifests. Unless `with_messages` is set,
     free text, such as the names and values of variables, is left out.
     """
     pods = pods_by_owner(source)
-    annotated = []
+    changed = []
     workloads = (workload for kind in ROLLED_OUT for workload in source.all(kind).values())
     for workload in workloads:
         facts = template_facts(workload, source)
@@ -306,8 +227,8 @@ def with_template_facts(saved: Snapshot, source: Snapshot, *, with_messages: boo
             facts = replace(facts, changes=tuple(distinct_changes))
         if facts != TemplateFacts():
             stored = saved.all(type(workload))[key_of(workload)]
-            annotated.append(with_annotation(stored, TEMPLATE_FACTS, facts))
-    return saved.with_objects(annotated)
+            changed.append(with_facts(stored, template=facts))
+    return saved.with_objects(changed)
 
 
 def _without_free_text(change: TemplateFieldChange) -> TemplateFieldChange:

@@ -12,7 +12,7 @@ from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
 from kschedx.model.api.change import fingerprint
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.quantity import canonical_quantity, to_nano
 from kschedx.model.api.schema import Value
@@ -20,7 +20,7 @@ from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Workload
 from kschedx.model.cluster.workloads.ownership import pods_of
-from kschedx.model.cluster.workloads.revisions import TEMPLATE_FACTS, is_of_revision, revisions_of
+from kschedx.model.cluster.workloads.revisions import is_of_revision, revisions_of
 from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.admission.unread_fields import (
     RESTORED_ANNOTATION,
@@ -30,14 +30,11 @@ from kschedx.model.snapshot.admission.unread_fields import (
     with_unread_fields_of,
     without_added_annotations,
 )
-from kschedx.model.snapshot.admission.unsaved_fields import (
-    UNSAVED_FIELDS_ANNOTATION,
-    digest_of_unsaved_fields,
-)
+from kschedx.model.snapshot.admission.unsaved_fields import digest_of_unsaved_fields
 from kschedx.model.snapshot.allow_list import apply_allow_list, apply_older_allow_list
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import ROLLED_OUT
-from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation, without_annotations
+from kschedx.model.snapshot.snapshot import Snapshot, key_of, without_annotations
 
 W = TypeVar("W", bound=Rollable)
 
@@ -53,8 +50,9 @@ def rolled_back_to(workload: W, revision: Revision, snapshot: Snapshot) -> W:
     # What is known of the newer template must not stand in for what is unknown of the older one.
     restored = without_annotations(
         workload.with_templates_in(revision),
-        (*UNREAD_FIELD_ANNOTATIONS, TEMPLATE_FACTS, POSSIBLE_REVISION_ANNOTATION),
+        (*UNREAD_FIELD_ANNOTATIONS, POSSIBLE_REVISION_ANNOTATION),
     )
+    restored = with_facts(restored, template=None)
     restored = with_unread_fields_of(restored, revision, snapshot)
     restored = with_start_in_template(restored, snapshot, is_draft=False)
     mark = f"{revision.name}/{_fingerprint_of(restored)}"
@@ -161,19 +159,19 @@ def digest_of_revision(revision: Revision, workload: Rollable, snapshot: Snapsho
     """Return the digest of the revision's unsaved fields; None if the input does not show it."""
     original = snapshot.original_document(revision)
     if original is None:
-        return revision.metadata.annotations.get(UNSAVED_FIELDS_ANNOTATION)
+        return revision.metadata.facts.unsaved_fields_digest
     own_annotations = workload.with_templates_in(revision).template.metadata.annotations
     added = revision.template.metadata.annotations.keys() - own_annotations.keys()
     return digest_of_unsaved_fields(workload, value_at(original, revision.spec_path), added)
 
 
 def with_revisions_saved(saved: Snapshot, source: Snapshot) -> Snapshot:
-    """Annotate the revisions in `saved` with what a rollback to each of them needs.
+    """Give the revisions in `saved` what a rollback to each of them needs.
 
     `saved` is the reduced snapshot that will be written to a file, and `source` is the snapshot
     that it was made from. A workload with only one revision has nothing to roll back to.
     """
-    annotated = []
+    changed = []
     for kind in ROLLED_OUT:
         for workload in source.all(kind).values():
             revisions = revisions_of(workload, source)
@@ -181,6 +179,6 @@ def with_revisions_saved(saved: Snapshot, source: Snapshot) -> Snapshot:
                 stored = saved.all(type(revision))[key_of(revision)]
                 stored = with_saved_unread_fields(stored, revision, source)
                 if digest := digest_of_revision(revision, workload, source):
-                    stored = with_annotation(stored, UNSAVED_FIELDS_ANNOTATION, digest)
-                annotated.append(stored)
-    return saved.with_objects(annotated)
+                    stored = with_facts(stored, unsaved_fields_digest=digest)
+                changed.append(stored)
+    return saved.with_objects(changed)

@@ -18,13 +18,10 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.pod_fields import Trait, fields_without
+from kschedx.model.api.saved_facts import TemplateFieldChange
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.workloads.revisions import (
-    TemplateFieldChange,
-    compare_templates,
-    without_hash,
-)
+from kschedx.model.cluster.workloads.revisions import compare_templates, without_hash
 from kschedx.model.snapshot.admission.unread_fields import (
     ACCOUNT_ANNOTATION,
     with_unread_fields,

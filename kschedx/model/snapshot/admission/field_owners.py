@@ -2,8 +2,8 @@
 
 To predict the next apply, kschedx must know who owns each field: an apply removes the fields that
 the previous apply set and the new manifest omits. A live cluster shows the owners in labels,
-annotations and managedFields. A file from `kschedx snapshot` has the single annotation
-`FIELD_OWNERS_ANNOTATION` instead, with the paths of the saved fields.
+annotations and managedFields. A file from `kschedx snapshot` has
+`FieldOwners` instead, with the paths of the saved fields.
 
 Throughout, `item` is a typed object, which has only the fields that kschedx reads, and `original`
 is the same object as plain JSON values with all its fields, or None if those are not known. A tool
@@ -18,7 +18,8 @@ import msgspec
 
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object, Struct, with_facts
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.schema import schema_of
 from kschedx.model.ecosystem.deploy_tools import (
     DEPLOY_TOOLS,
@@ -30,45 +31,11 @@ from kschedx.model.ecosystem.deploy_tools import (
 )
 from kschedx.model.snapshot.admission.field_sets import Fields, fields_of, paths_present_in, union
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_NAME, OTHER_APPLIED_KINDS
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, with_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
 LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
-FIELD_OWNERS_ANNOTATION: Final = "kschedx.io/field-owners"
-"""The annotation in which a snapshot file stores an object's `FieldOwners` as JSON."""
 CLIENT_SIDE_MANAGER: Final = "kubectl-client-side-apply"
 """The field manager of `kubectl apply` without --server-side."""
-
-
-class FieldOwners(Struct, frozen=True):
-    """The owners of the fields in the spec of one object."""
-
-    by: str = ""
-    """Identifier of the deploy tool, such as Helm, that applied the object; empty if unknown."""
-    server_side: bool | None = None
-    """Whether the object was applied server-side; None if unknown."""
-    own: Fields | None = None
-    """The fields that the last apply set; None if unknown."""
-    with_defaults: bool = False
-    """Whether `own`, the fields that the last apply set, also lists API server defaults."""
-    others: Fields = {}  # noqa: RUF012 - msgspec copies it
-    """The fields that other managers, such as an autoscaler, have set since the last apply."""
-    has_unsaved_others: bool = False
-    """Whether other managers have set fields of the pod template that the snapshot file lacks."""
-    kept: bool = False
-    """Whether the object is protected from pruning. Only older snapshots use this flag."""
-    pruned_last: bool = False
-    """Whether the object is pruned after the others. Only older snapshots use this flag."""
-    eks_add_on: bool = False
-    """Whether EKS manages the object as part of an add-on."""
-    options: tuple[str, ...] | None = None
-    """The codes of the deploy tools' options, such as Prune=false, that the object had.
-
-    None if they were not saved. Then `kept` and `pruned_last` stand in for them.
-    """
-
-    @property
-    def deploy_tool(self) -> DeployTool:
-        return next((tool for tool in DEPLOY_TOOLS if tool.code == self.by), UNKNOWN_TOOL)
 
 
 class _ManagerEntry(Struct, frozen=True):
@@ -86,6 +53,11 @@ class _ManagerEntry(Struct, frozen=True):
         return spec
 
 
+def applying_tool(owners: FieldOwners) -> DeployTool:
+    """Return the deploy tool that has applied an object; UNKNOWN_TOOL if none is known."""
+    return next((tool for tool in DEPLOY_TOOLS if tool.code == owners.by), UNKNOWN_TOOL)
+
+
 def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
     """Return the owners of the object's fields, as far as the snapshot shows them."""
     return field_owners_in(item, snapshot.original_document(item))
@@ -100,7 +72,7 @@ def deployer_of(item: Object, snapshot: Snapshot) -> FieldOwners:
 
 
 def _detect_deploy_tool(item: Object, original: dict[str, Any] | None) -> FieldOwners:
-    if original is None and FIELD_OWNERS_ANNOTATION in item.metadata.annotations:
+    if original is None and item.metadata.facts.field_owners is not None:
         return saved_owners(item)
     managers = {entry.manager for entry in _entries(original or {}) if entry.spec}
     deploy_tool = deploy_tool_of(item, managers)
@@ -129,9 +101,9 @@ def field_owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwner
     a tool such as Helm.
     """
     owners = _detect_deploy_tool(item, original)
-    if original is None and FIELD_OWNERS_ANNOTATION in item.metadata.annotations:
+    if original is None and item.metadata.facts.field_owners is not None:
         return owners  # The snapshot file has the complete answer.
-    tool = owners.deploy_tool
+    tool = applying_tool(owners)
     entries = [(entry, spec) for entry in _entries(original or {}) if (spec := entry.spec)]
     tool_entries = [(entry, spec) for entry, spec in entries if entry.manager == tool.field_manager]
     is_client_side = not (tool.remembers_releases or _kubectl_went_server_side(entries))
@@ -222,9 +194,17 @@ def _entries(original: dict[str, Any]) -> Iterator[_ManagerEntry]:
             continue
 
 
+def last_applied_manifest(item: Object) -> dict[str, Any] | None:
+    """Return the manifest in kubectl's last-applied annotation; None if absent or unreadable."""
+    try:
+        return msgspec.json.decode(item.metadata.annotations.get(LAST_APPLIED, ""), type=dict)
+    except (msgspec.DecodeError, RecursionError):
+        return None
+
+
 def _last_applied_fields(item: Object) -> Fields | None:
     """Return the spec fields in kubectl's last-applied annotation; None if it cannot be read."""
-    manifest = decode_annotation(item, LAST_APPLIED, dict)
+    manifest = last_applied_manifest(item)
     if manifest is None:
         return None
     if kind := BY_NAME.get(item.kind_name):
@@ -235,29 +215,29 @@ def _last_applied_fields(item: Object) -> Fields | None:
 
 
 def saved_owners(item: Object) -> FieldOwners:
-    """Return the owners in the object's `FIELD_OWNERS_ANNOTATION`; empty ones if it has none."""
-    owners = decode_annotation(item, FIELD_OWNERS_ANNOTATION, FieldOwners) or FieldOwners()
+    """Return the owners that a snapshot file has for the object; empty ones if it has none."""
+    owners = item.metadata.facts.field_owners or FieldOwners()
     # The union of a single set brings its keys into canonical form.
     owned = None if owners.own is None else union([owners.own])
-    return replace(owners, by=owners.deploy_tool.code, own=owned, others=union([owners.others]))
+    return replace(owners, by=applying_tool(owners).code, own=owned, others=union([owners.others]))
 
 
 def with_field_owners(saved: Snapshot, source: Snapshot) -> Snapshot:
-    """Annotate the applied objects in `saved` with their field owners.
+    """Give the applied objects in `saved` their field owners.
 
     `saved` is the reduced snapshot that will be written to a file. `source` is the snapshot that it
     was made from, which still shows the owners.
     """
-    annotated: list[Object] = []
+    changed: list[Object] = []
     for kind in (*APPLIED_WORKLOADS, *OTHER_APPLIED_KINDS):
         for key, item in saved.all(kind).items():
-            with_owners = _annotate(item, source.all(kind)[key], source)
+            with_owners = _with_owners(item, source.all(kind)[key], source)
             if with_owners is not item:
-                annotated.append(with_owners)
-    return saved.with_objects(annotated)
+                changed.append(with_owners)
+    return saved.with_objects(changed)
 
 
-def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
+def _with_owners(saved: Object, item: Object, source: Snapshot) -> Object:
     """Return `saved` with the field owners of `item`, its version in `source`, if any are known."""
     try:
         owners = field_owners(item, source)
@@ -279,11 +259,11 @@ def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
     lacks_others = others.get("f:template") != owners.others.get("f:template")
     has_unsaved_others = owners.has_unsaved_others or lacks_others
     owners = replace(owners, own=owned, others=others, has_unsaved_others=has_unsaved_others)
-    return with_annotation(saved, FIELD_OWNERS_ANNOTATION, owners)
+    return with_facts(saved, field_owners=owners)
 
 
 def with_deploy_tool(redacted: Object, item: Object, source: Snapshot) -> Object:
-    """Annotate a redacted workload with its deploy tool, but not with any field paths.
+    """Give a redacted workload its deploy tool, but no field paths.
 
     `item` is the workload before redaction, in the snapshot `source`.
     """
@@ -292,16 +272,11 @@ def with_deploy_tool(redacted: Object, item: Object, source: Snapshot) -> Object
     except RecursionError:
         return redacted
     tool = FieldOwners(owners.by, eks_add_on=owners.eks_add_on)
-    return (
-        redacted
-        if tool == FieldOwners()
-        else with_annotation(redacted, FIELD_OWNERS_ANNOTATION, tool)
-    )
+    return redacted if tool == FieldOwners() else with_facts(redacted, field_owners=tool)
 
 
-def deploy_tool_annotations() -> Iterator[str]:
-    """Yield the key and every value of the annotation that `with_deploy_tool` can write."""
-    yield FIELD_OWNERS_ANNOTATION
+def possible_deploy_tools() -> Iterator[FieldOwners]:
+    """Yield every value that `with_deploy_tool` can set."""
     for tool in (*DEPLOY_TOOLS, UNKNOWN_TOOL):
         for eks_add_on in (False, True):
-            yield msgspec.json.encode(FieldOwners(tool.code, eks_add_on=eks_add_on)).decode()
+            yield FieldOwners(tool.code, eks_add_on=eks_add_on)

@@ -8,7 +8,7 @@ them. Each tool looks for an option in the new manifest, on the live object, or 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.ecosystem.tool_options import LIVE, MANIFEST, ToolOption
-from kschedx.model.snapshot.admission.field_owners import saved_owners
+from kschedx.model.snapshot.admission.field_owners import applying_tool, saved_owners
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -70,7 +70,7 @@ class ObjectOptions(Record):
         # label with the option's key may have set them too, and labels were checked above.
         if option.key in stored.metadata.labels:
             return False
-        tool = saved.deploy_tool
+        tool = applying_tool(saved)
         if option == tool.prune_last_option:
             return saved.pruned_last
         prevents_pruning = str(option) in map(str, tool.keep_options)

@@ -19,8 +19,6 @@ from kschedx.model.snapshot.admission.stored_template import normalize_template
 from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.custom_resources import value_at
 
-UNSAVED_FIELDS_ANNOTATION: Final = "kschedx.io/unsaved-fields"
-"""The annotation in which a snapshot file keeps the digest of a revision."""
 _DIGEST_LENGTH: Final = 8
 """The number of hexadecimal digits in a digest.
 

@@ -11,12 +11,12 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.input.repository.masking import secrets_in
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.schema import Value
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
-from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED, FieldOwners
+from kschedx.model.snapshot.admission.field_owners import last_applied_manifest
 from kschedx.model.snapshot.admission.requirements import DATA_FIELDS
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.snapshot import decode_annotation
 from kschedx.replay.apiserver.dry_runs.questions import DryRunQuestion
 from kschedx.replay.apiserver.merging.apply import ManifestToApply
 from kschedx.replay.apiserver.method import ApplyMode, WriteMethod
@@ -41,7 +41,7 @@ def merge_patch_for(question: DryRunQuestion, live: Value) -> Value:
 
     The patch is empty if the apply changes nothing.
     """
-    last = question.last or decode_annotation(metadata_of(live), LAST_APPLIED, dict) or {}
+    last = question.last or last_applied_manifest(metadata_of(live)) or {}
     apply = ManifestToApply(
         manifest=question.document,
         stored=Version(None, live, Knowledge.WHOLE),

@@ -22,6 +22,7 @@ from kschedx.base.record import Record, cached_property
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.schema import ANY, Schema, Value
 from kschedx.model.api.storage import PersistentVolume
 from kschedx.model.api.validation import InvalidField, ValidationFault
@@ -29,7 +30,7 @@ from kschedx.model.ecosystem.deploy_tools import KUBECTL, DeployTool
 from kschedx.model.ecosystem.owner_kind import Scalar
 from kschedx.model.snapshot.admission.field_owners import (
     CLIENT_SIDE_MANAGER,
-    FieldOwners,
+    applying_tool,
     fields_by_manager,
     server_side_manager_of,
 )
@@ -110,7 +111,7 @@ class ManifestToApply(Record, dict=True):
 
     @property
     def _tool(self) -> DeployTool:
-        return self.method.tool or self.owners.deploy_tool
+        return self.method.tool or applying_tool(self.owners)
 
     @property
     def _manager(self) -> str:

@@ -5,9 +5,9 @@ If the object exists, the manifest is merged into it, as for `kubectl apply`. Th
 """
 
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.schema import Value
 from kschedx.model.ecosystem.deploy_tools import HELM, KUBECTL
-from kschedx.model.snapshot.admission.field_owners import FieldOwners
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.replay.apiserver.merging.apply import ManifestToApply
 from kschedx.replay.apiserver.merging.merge import without_ignored_nulls

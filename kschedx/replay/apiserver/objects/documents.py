@@ -10,7 +10,7 @@ import json
 from base64 import b64encode
 from typing import Any, TypeVar
 
-from kschedx.input.files.old_versions import to_current_version
+from kschedx.input.files.old_versions import to_current_version, with_original_version
 from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, ObjectMeta
@@ -29,7 +29,8 @@ def typed_without_defaults(document: Value, kind: type[T]) -> T:
     """Convert a document to the type `kind`, without adding defaults. Raises WrongTypeError."""
     version = str(document.get("apiVersion", ""))
     kind_name = str(document.get("kind", ""))
-    return convert(to_current_version(version, kind_name, document), kind)
+    item = convert(to_current_version(version, kind_name, document), kind)
+    return with_original_version(item, version)
 
 
 def typed_with_defaults(document: Value, kind: type[T], release: Release) -> T:

@@ -15,12 +15,17 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import as_document, diff_documents, patched_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
+from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.schema import Value
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL, DeployTool
-from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED, FieldOwners, field_owners_in
+from kschedx.model.snapshot.admission.field_owners import (
+    applying_tool,
+    field_owners_in,
+    last_applied_manifest,
+)
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.documents import metadata_of, typed_with_defaults
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
@@ -168,7 +173,9 @@ class KnownObjects:
             return applied
         # A client-side apply leaves its manifest in an annotation, unless the tool keeps its own
         # releases, as Helm does. `server_side` is None if unknown, and so is `tool`.
-        is_client_side = owners.server_side is False and not owners.deploy_tool.remembers_releases
+        is_client_side = (
+            owners.server_side is False and not applying_tool(owners).remembers_releases
+        )
         if tool is KUBECTL or (tool is None and is_client_side):
-            return decode_annotation(metadata_of(known.document), LAST_APPLIED, dict)
+            return last_applied_manifest(metadata_of(known.document))
         return None

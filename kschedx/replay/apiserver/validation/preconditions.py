@@ -11,10 +11,9 @@ from typing import Final
 
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, RefusalAdvice, ValidationFault
-from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
+from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED, last_applied_manifest
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.other_objects import is_custom
-from kschedx.model.snapshot.snapshot import decode_annotation
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.objects.named import RequestedObject
 
@@ -79,7 +78,7 @@ def dropped_resource_version(named: RequestedObject, stored: Value) -> Iterator[
     name = named.object_name
     if not _needs_version(stored):
         return
-    last_manifest = decode_annotation(metadata_of(stored), LAST_APPLIED, dict)
+    last_manifest = last_applied_manifest(metadata_of(stored))
     if value_at(last_manifest, _RESOURCE_VERSION) and not value_at(
         named.manifest, _RESOURCE_VERSION
     ):
