@@ -118,7 +118,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         taken_at=saved.taken_at,
         counts={
             kind.name: len(saved.objects[kind.type])
-            for kind in kinds.ALL
+            for kind in kinds.SAVED
             if saved.objects.get(kind.type)
         },
         complete=saved.complete,

@@ -12,6 +12,7 @@ kind says which way applies. `named` is an object as a command names it. Its kin
 kschedx has a Python type for it, and else an `OtherKind`.
 """
 
+import copy
 from collections.abc import Callable, Iterator, Sequence
 
 from kschedx.base.errors import KschedxError
@@ -25,6 +26,7 @@ from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, role_in_script
 from kschedx.changes.deploy.kubectl.default_flags import DefaultFlags
 from kschedx.changes.deploy.kubectl.edits import Edit
+from kschedx.changes.deploy.link_ends import typed_link_end
 from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
@@ -37,11 +39,12 @@ from kschedx.model.api.core import Service, ServiceAccount
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.node import Node
+from kschedx.model.api.schema import Value
 from kschedx.model.api.selectors import EVERYTHING
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.kinds import Kind
+from kschedx.model.snapshot.kinds import LINK_END_BY_NAME, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.errors import NoNamespaceError, Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
@@ -245,6 +248,14 @@ class Command(Record, kw_only=True):
     def _find(self, named: RequestedObject, kind: Kind, server: ScriptServer) -> list[Object]:
         return self.selection.find(named, kind, server.snapshot, self._namespace(named, server))
 
+    def _find_link_ends(self, named: RequestedObject, server: ScriptServer) -> list[Object]:
+        """Return the known objects that `named` selects, if its kind is one of `LINK_ENDS`."""
+        kind = LINK_END_BY_NAME.get(named.kind.name)
+        try:
+            return self._find(named, kind, server) if kind else []
+        except RefusedError:  # the kind may not have been read
+            return []
+
 
 class CommandRunner:
     """The interface through which the shell interpreter hands over each command that it reaches.
@@ -429,8 +440,18 @@ class EditObjects(ChangingCommand, kw_only=True):
                 )
             server.edited.add(ObjectName(*address))
             request.written_configs[address] = contents_after_patch(self.patch, before)
+        for item in self._find_link_ends(named, server):
+            name = ObjectName.of(item)
+            document = self.edit(_document_of_link_end(item, server), item, server)
+            request.link_ends[name] = typed_link_end(name, server.corrected(name, document))
         request.untracked_writes.append(write)
         request.doubts.extend(FieldTreatments(write, server.initial).doubts())
+
+
+def _document_of_link_end(item: Object, server: ScriptServer) -> Value:
+    """Return a copy of an object of `LINK_ENDS` as plain values, with all fields that are known."""
+    whole = server.known.version_of_untyped(ObjectName.of(item)).document
+    return copy.deepcopy(whole) or server.known.snapshot_version_of(item).document
 
 
 class StoreObjects(ChangingCommand, kw_only=True):

@@ -93,6 +93,8 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                 subject=Uncertainty.DELETED_OBJECTS.of(kind.name),
             )
         request.deleted_untracked_names.append(ObjectName(kind_name, namespace, name))
+        link_ends = self._find_link_ends(named, server)
+        request.link_ends.update(dict.fromkeys(map(ObjectName.of, link_ends)))
         in_namespace = self._with_namespace(named, server)
         deletion = Deleted(NO_VERSION, requested_object=in_namespace)
         request.untracked_deletions.append(deletion)

@@ -93,6 +93,8 @@ class Request(Record):
     """The deletions of untracked objects that pods refer to, such as ConfigMaps and Secrets."""
     deleted_untracked_names: list[ObjectName] = field(default_factory=list)
     """The names of all deleted untracked objects. An empty name stands for all of a kind."""
+    link_ends: dict[ObjectName, Object | None] = field(default_factory=dict)
+    """The new typed form of each changed object of `kinds.LINK_ENDS`; None if it is gone."""
     deferred_deletions: list[Pod] = field(default_factory=list)
     """The Pending pods that are deleted after an operator has updated their StatefulSet.
 

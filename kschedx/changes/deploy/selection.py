@@ -22,7 +22,7 @@ from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_tex
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.ecosystem.top_owners import SHORT_NAMES, group_of_owner
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.kinds import ALL, Kind, find_kind
+from kschedx.model.snapshot.kinds import ALL, LINK_ENDS, Kind, find_kind, is_group_meant
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.errors import Objection, RefusedError
@@ -169,6 +169,10 @@ def kind_named(word: str) -> Kind | OtherKind:
         return kind
     if name in _built_in_kinds() and not is_custom(f"{group}/v1"):
         return OtherKind(_built_in_kinds()[name], is_custom=False)
+    for link_end in LINK_ENDS:
+        is_meant = not group or is_group_meant(group, link_end.groups[0])
+        if link_end.is_custom and is_meant and name in kind_spellings(link_end.kind):
+            return OtherKind(link_end.name, is_custom=True)
     if "." in group:  # the group of a custom resource always has a dot
         return OtherKind(word, is_custom=True)
     if not group:

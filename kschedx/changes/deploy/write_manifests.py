@@ -20,6 +20,7 @@ from kschedx.changes.deploy.contents import contents_after, contents_before
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, is_device_claim, role_in_script
 from kschedx.changes.deploy.kubectl.last_applied import is_outline
+from kschedx.changes.deploy.link_ends import changes_by_writes
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
@@ -141,6 +142,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.writes.append(write)
         else:
             request.untracked_writes.append(write)
+            request.link_ends.update(changes_by_writes([write]))
             self._note_config_contents(write, role, server, request)
 
     def _write(self, named: RequestedObject, server: ScriptServer) -> Write:

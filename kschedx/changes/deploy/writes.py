@@ -14,6 +14,7 @@ from typing import Final
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import noun_and_names
 from kschedx.changes.deploy.device_claims import doubts_about_device_claim
+from kschedx.changes.deploy.link_ends import with_link_ends
 from kschedx.changes.deploy.reloads import changes_data, reload_note, workloads_reloaded_by
 from kschedx.changes.deploy.request import DeletedOwner, RefusedPodError, Request
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
@@ -47,7 +48,7 @@ from kschedx.model.cluster.workloads.revisions import with_restart_annotation
 from kschedx.model.cluster.workloads.scalers import workload_scaled_by
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.events import workloads_lacking_pods
-from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.model.snapshot.kinds import BY_TYPE, LINK_ENDS
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
 from kschedx.replay.apiserver.objects.version import Version
 from kschedx.replay.apiserver.write import Deleted, Stored, Write, orphans_dependents
@@ -151,6 +152,8 @@ class SimulationWriter(Record):
                 kind = BY_TYPE.get(type(item))
                 if kind and not deleted.name and deleted.is_kind(kind.api_version, kind.kind):
                     self._write_workload(item, Deleted(Version(item)))
+        if self.request.link_ends:
+            world.cache.set_snapshot(with_link_ends(world.snapshot, self.request.link_ends))
         for write in filter(changes_data, self.request.untracked_writes):
             self._restart_as_reloader(write)
         if self.request.written_configs or self.request.config_makers:
@@ -231,6 +234,10 @@ class SimulationWriter(Record):
         for kind in _GARBAGE_COLLECTED_KINDS:
             for garbage in list(filter(is_garbage, self._world.snapshot.all(kind).values())):
                 self._delete_other(garbage)
+        for link_end in LINK_ENDS:
+            items = self._world.snapshot.all(link_end.type_if_loaded).values()
+            gone = map(ObjectName.of, filter(is_garbage, items))
+            self.request.link_ends.update(dict.fromkeys(gone))
 
     def _add_subject(self, owner: Owner) -> None:
         self.changed_workloads.append(owner)

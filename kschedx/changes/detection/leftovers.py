@@ -6,8 +6,8 @@ no workload or Ingress needs it. The latter is only said if the relevant kinds w
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Iterator, Sequence
+from typing import Final
 
 from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
 from kschedx.changes.deploy.accounting import without_api_group
@@ -15,6 +15,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.routes import Ingress
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Workload
@@ -22,7 +23,6 @@ from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
 from kschedx.model.snapshot.admission.unread_fields import service_account_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.objects.version import NO_VERSION
@@ -34,13 +34,7 @@ from kschedx.replay.simulate.controllers.statefulset_claims import (
 
 _POD_SOURCES: Final[tuple[type[Object], ...]] = (Pod, CronJob, *APPLIED_WORKLOADS)
 """The kinds that must have been read to know all that the pods of a namespace require."""
-_INGRESS: Final = "Ingress"
-_KIND_BY_INGRESS_FIELD: Final = {
-    "service": "Service",
-    "serviceName": "Service",
-    "secretName": "Secret",
-}
-"""The fields with which an Ingress names another object, and the kind of that object."""
+_NAMED_BY_INGRESS: Final = ("Service", "Secret")
 
 
 def leftover_notes(result: ChangeResult) -> Iterator[str]:
@@ -60,20 +54,18 @@ def leftover_notes(result: ChangeResult) -> Iterator[str]:
     is_vague = any(not name.name or name.kind == Namespace.kind_name for name in deletions)
     # A command `is_undecided` if a doubt leaves it open whether the command completes.
     if not (is_vague or any(command.end.request.is_undecided for command in result.commands)):
-        yield from _reference_notes(list(deletions), last_writes, result)
+        yield from _reference_notes(list(deletions), result)
 
 
-def _reference_notes(
-    deleted: Sequence[ObjectName], last_writes: Mapping[ObjectName, Write], result: ChangeResult
-) -> Iterator[str]:
+def _reference_notes(deleted: Sequence[ObjectName], result: ChangeResult) -> Iterator[str]:
     """Yield notes on whether workloads or Ingresses still refer to the deleted objects."""
     unused_clauses = []
     configs = [name for name in deleted if name.kind in CONFIG_KINDS]
     if configs and all(_is_needless(name, result) for name in configs):
         unused_clauses.append(f"no remaining workload needs {_describe_deleted(configs)}")
     # The deleted Services and Secrets, which an Ingress may name.
-    routed = [name for name in deleted if name.kind in _KIND_BY_INGRESS_FIELD.values()]
-    references = dict(_ingress_references(result.before, last_writes)) if routed else {}
+    routed = [name for name in deleted if name.kind in _NAMED_BY_INGRESS]
+    references = dict(_ingress_references(result.world.snapshot)) if routed else {}
     ingresses = [ingress for ingress, names in references.items() if not names.isdisjoint(routed)]
     if ingresses:
         referenced = {name for ingress in ingresses for name in references[ingress]}
@@ -81,9 +73,7 @@ def _reference_notes(
         subject = join_few_names(list(map(str, ingresses)))
         verb = inflect(len(ingresses), "refers", "refer")
         yield f"{subject} still {verb} to {_describe_deleted(used)}"
-    elif routed and all(
-        result.before.has_listed_untyped(_INGRESS, name.namespace) for name in routed
-    ):
+    elif routed and all(result.before.was_read(Ingress, name.namespace) for name in routed):
         unused_clauses.append(f"no remaining Ingress refers to {_describe_deleted(routed)}")
     if unused_clauses:
         yield f"{', and '.join(unused_clauses)}. Other clients are not checked"
@@ -150,30 +140,11 @@ def _pod_sources(namespace: str, result: ChangeResult) -> Iterator[Object]:
     )
 
 
-def _ingress_references(
-    before: Snapshot, last_writes: Mapping[ObjectName, Write]
-) -> Iterator[tuple[ObjectName, set[ObjectName]]]:
-    """Yield each Ingress that exists after the change, with the objects that it names."""
-    # kschedx has no type for an Ingress, so a snapshot holds it among the `untyped_objects`.
-    stored = (ObjectName(*address) for address in before.untyped_objects if address[0] == _INGRESS)
-    written = (name for name in last_writes if name.kind == _INGRESS)
-    for name in dict.fromkeys((*stored, *written)):
-        write = last_writes.get(name)
-        if not isinstance(write, Deleted):
-            document = (write and write.after.document) or before.untyped_object(*name.as_tuple)
-            yield name, set(_referenced_objects(value_at(document, "spec"), name.namespace))
-
-
-def _referenced_objects(value: Any, namespace: str) -> Iterator[ObjectName]:
-    """Yield the Services and Secrets that are named anywhere in a part of an Ingress's spec."""
-    if isinstance(value, list):
-        for item in value:
-            yield from _referenced_objects(item, namespace)
-    elif isinstance(value, dict):
-        for field, part in value.items():
-            if field in _KIND_BY_INGRESS_FIELD:
-                yield ObjectName(
-                    _KIND_BY_INGRESS_FIELD[field], namespace, str(value_at(part, "name") or part)
-                )
-            else:
-                yield from _referenced_objects(part, namespace)
+def _ingress_references(cluster: Snapshot) -> Iterator[tuple[ObjectName, set[ObjectName]]]:
+    """Yield each Ingress, with the Services and Secrets that it names."""
+    for ingress in cluster.all(Ingress).values():
+        namespace = ingress.namespace
+        services = (backend.service for _, backend in ingress.backends())
+        names = {ObjectName("Service", namespace, each.name) for each in services if each}
+        names.update(ObjectName("Secret", namespace, tls.secret_name) for tls in ingress.spec.tls)
+        yield ObjectName.of(ingress), names

@@ -139,6 +139,7 @@ def read_cluster_and_setup(
                 namespace=namespace,
                 on_read=on_read,
                 keeps_unread=writes,
+                with_link_ends=writes or events is EventsToRead.ALL,
                 takes_cut_off=takes_cut_off,
             )
     else:

@@ -129,6 +129,8 @@ class SnapshotBuilder:
 
         They are needed only to simulate a write, such as applying a manifest of that kind.
         """
+        self.reads_link_ends = False
+        """Whether to add the objects of `kinds.LINK_ENDS`, which only some commands need."""
         self.table_limit: ByteBudget | None = None
         """Size limit for expanding a PodTable or NodeTable into objects.
 
@@ -161,9 +163,24 @@ class SnapshotBuilder:
         Of a custom resource, the metadata and status are kept, because it may own pods and report
         why they are missing. Any other object is counted as skipped.
         """
-        self._keep_unread(name_of_kind(api_version, kind), value)
-        if not self._add_status(api_version, kind, value):
+        kind_name = name_of_kind(api_version, kind)
+        self._keep_unread(kind_name, value)
+        if link_end := kinds.LINK_END_BY_NAME.get(kind_name):
+            self._add_link_end(link_end, value | {"apiVersion": api_version}, source)
+        elif not self._add_status(api_version, kind, value):
             self.count_skipped(kind)
+
+    def _add_link_end(self, kind: Kind, value: dict[str, Any], source: Source) -> None:
+        """Add an object of `kinds.LINK_ENDS`, if the command needs it and it can be read."""
+        if not (self.reads_link_ends and kind.is_read_from_cluster):
+            return
+        from kschedx.input.files.link_ends import as_link_end
+
+        item = as_link_end(kind, value, self._namespace)
+        if item is None or not item.name or "/" in item.namespace:
+            self.count_skipped(kind.kind)
+        else:
+            self.add_partial(item, source)
 
     def _keep_unread(self, kind: str, original: Original) -> None:
         """Keep an object that has no type, so that a manifest can be compared with it."""
@@ -455,7 +472,7 @@ class SnapshotBuilder:
             objects=self._objects,
             complete=complete or annotations.get(COMPLETE) == "true",
             unreadable_kinds=frozenset(kind for kind in unread if kind),
-            unrequested_kinds=frozenset() if complete else self._kinds_not_asked_for(),
+            unrequested_kinds=self._kinds_not_asked_for(complete=complete),
             version=annotations.get(VERSION) or self._newest_kubelet(),
             taken_at=annotations.get(TAKEN_AT),
             saved_on=_format_time(annotations.get(TAKEN_AT, "")),
@@ -488,15 +505,20 @@ class SnapshotBuilder:
         """Return whether any of the input is a file from `kschedx snapshot`."""
         return UNREAD in self._annotations or TAKEN_AT in self._annotations
 
-    def _kinds_not_asked_for(self) -> frozenset[str]:
-        """Return the kinds of add-ons that were not looked for when the file was saved.
+    def _kinds_not_asked_for(self, *, complete: bool) -> frozenset[str]:
+        """Return the kinds that were not looked for, now or when the file was saved.
 
         An older kschedx knew fewer kinds, so even a complete snapshot says nothing about these.
+        `complete` is the user's word that the cluster has no other objects.
         """
-        if self._annotations.get(COMPLETE) != "true" or not self._was_saved_by_kschedx():
-            return frozenset()
+        link_ends = frozenset(kind.name for kind in kinds.LISTED_LINK_ENDS)
+        skipped = frozenset() if self.reads_link_ends else link_ends
+        if complete or self._annotations.get(COMPLETE) != "true":
+            return skipped
+        if not self._was_saved_by_kschedx():
+            return skipped
         asked = set(self._annotations.get(ASKED, "").split(","))
-        return frozenset({kind.name for kind in kinds.ADD_ONS} - asked)
+        return skipped | (link_ends.union(kind.name for kind in kinds.ADD_ONS) - asked)
 
     def _newest_kubelet(self) -> str | None:
         """Return the newest kubelet version. The API server is at least as new."""

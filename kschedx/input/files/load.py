@@ -32,6 +32,7 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     namespace: str | None = None,
     on_read: OnRead = lambda _: None,
     keeps_unread: bool = False,
+    with_link_ends: bool = True,
     takes_cut_off: bool = False,
 ) -> Snapshot:
     """Read the objects in files into a Snapshot, without defaults or admission.
@@ -46,6 +47,7 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     `namespace` is the default for objects in pasted text, such as the output of `kubectl get pods`.
     With `keeps_unread`, the objects of all kinds that kschedx has no type for are kept, and not
     only ConfigMaps and Secrets. A file that lacks its end is refused, except with `takes_cut_off`.
+    Without `with_link_ends`, the kinds of `kinds.LINK_ENDS` are left out.
 
     Raises KschedxError if there is no object to read.
     """
@@ -58,6 +60,7 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     builder = SnapshotBuilder(added_to or DEFAULT_NAMESPACE)
     builder.reads_dumps = added_to is None
     builder.keeps_unread = keeps_unread
+    builder.reads_link_ends = with_link_ends
     builder.takes_cut_off = takes_cut_off
     reader = DocumentReader(builder, added_to or namespace or DEFAULT_NAMESPACE, max_bytes)
     for source in sources:

@@ -80,7 +80,7 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
             for kind, items in snapshot.objects.items()
         },
         complete=snapshot.complete,
-        unreadable_kinds=snapshot.unreadable_kinds & {kind.name for kind in kinds.ALL},
+        unreadable_kinds=snapshot.unreadable_kinds & {kind.name for kind in kinds.SAVED},
         unrequested_kinds=snapshot.unrequested_kinds,
         may_lack_fields=True,
         lacks_injector_annotations=snapshot.lacks_injector_annotations,
@@ -109,7 +109,8 @@ def encode_snapshot(
     `redacted` marks the file as having pseudonyms in place of names. With `with_tables`, pods and
     nodes are written in the compact format of `tables.py`.
     """
-    asked = {kind.name for kind in kinds.ADD_ONS} - snapshot.unrequested_kinds
+    asked = {kind.name for kind in (*kinds.ADD_ONS, *kinds.LISTED_LINK_ENDS)}
+    asked -= snapshot.unrequested_kinds
     optional_annotations = {
         # UNREAD is written even if it is empty: it shows that kschedx has saved the file, and so
         # that the objects have only some of their fields.
@@ -141,7 +142,7 @@ def encode_snapshot(
 def _encode_items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
     """Yield the JSON of each item of the List."""
     encode = msgspec.json.Encoder().encode
-    for kind in kinds.ALL:
+    for kind in kinds.SAVED:
         items = list(map(facts_to_annotations, snapshot.all(kind.type).values()))
         if with_tables and items and kind in tables.KINDS.values():
             yield tables.encode_table(kind, items)

@@ -147,6 +147,8 @@ def _kinds_to_skip(lister: Lister, *, with_events: bool, with_operators: bool) -
         is_wanted = with_operators and kind.is_read_from_cluster
         if not is_wanted and not lister.is_absent(kind):
             skipped.append(kind)
+    # Only a change that touches a link needs these, and asks for them later.
+    skipped += (kind for kind in kinds.LISTED_LINK_ENDS if not lister.is_absent(kind))
     if not with_events:  # like Events, Leases are needed only to explain why a pod waits
         skipped.append(kinds.BY_TYPE[Lease])
     if not with_events and not with_operators:  # otherwise a simulated change may write a CronJob

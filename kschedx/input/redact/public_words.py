@@ -310,14 +310,18 @@ RESOURCES: Final = frozenset(
 """Well-known resource names of nodes and quotas, without prefixes such as "requests."."""
 
 KINDS: Final = frozenset(
-    {"CronJob", "VolumeSnapshot", *(name for k in kinds.ALL for name in (k.name, k.kind))}
+    {"CronJob", "VolumeSnapshot", *(name for k in kinds.SAVED for name in (k.name, k.kind))}
 )
 GROUPS: Final = frozenset(
-    {"snapshot.storage.k8s.io", *PROVIDERS, *(group for kind in kinds.ALL for group in kind.groups)}
+    {
+        "snapshot.storage.k8s.io",
+        *PROVIDERS,
+        *(group for kind in kinds.SAVED for group in kind.groups),
+    }
 )
 
-ADDRESSES: Final = frozenset({"0.0.0.0", "::", "127.0.0.1", "::1"})
-"""The wildcard and loopback IP addresses."""
+ADDRESSES: Final = frozenset({"0.0.0.0", "::", "127.0.0.1", "::1", "0.0.0.0/0", "::/0"})
+"""The wildcard and loopback IP addresses, and the ranges of all addresses."""
 
 _COMPARING_FUNCTIONS: Final = """
     add all asInteger compareTo exists exists_one filter has hasValue includes isGreaterThan
@@ -405,6 +409,7 @@ WORDS: Final = (
     | set(SWITCH_VALUES)
     | {"amd64", "arm64", "linux", "windows"}
     | {"ClusterIP", "ExternalName", "LoadBalancer", "NodePort"}
+    | {"Egress", "use-annotation"}  # of a NetworkPolicy, and the port that an Ingress only pretends
     | {"Cluster", "IPv4", "IPv6", "Local", "None"}
     | {*READY_CONDITIONS, REGISTRATION_HEALTHY, REGISTRATION_FAILED, *CAPACITY_TYPES}
     | {value for provider in PROVIDERS.values() for value in provider.fixed_labels.values()}

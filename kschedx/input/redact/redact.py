@@ -31,6 +31,7 @@ from kschedx.input.redact.pseudonyms import (
     Pseudonyms,
     StringVisitor,
 )
+from kschedx.model.api.bindings import ClusterRoleBinding, RoleBinding
 from kschedx.model.api.core import ConfigMap, ServiceAccount
 from kschedx.model.api.facts import NO_FACTS, ObjectFacts
 from kschedx.model.api.label_syntax import label_key_error
@@ -334,7 +335,7 @@ class Redaction:
         configuration refers to.
         """
         # Objects of these kinds explain something only through their real names.
-        dropped = Lease, OtherObject, ServiceAccount
+        dropped = Lease, OtherObject, ServiceAccount, RoleBinding, ClusterRoleBinding
         kept_kinds = {
             kind: items for kind, items in snapshot.objects.items() if kind not in dropped
         }
@@ -428,7 +429,7 @@ class Redaction:
 
 def _collect_strings(snapshot: Snapshot, kept: Collection[str]) -> Collector:
     """Collect every string that needs a pseudonym, with what it stands for, such as "node"."""
-    roles = {kind.type: _role_of_kind(kind) for kind in kinds.ALL}
+    roles = {kind.type: _role_of_kind(kind) for kind in kinds.SAVED}
     collected = Collector((*roles.values(), "container", "name", "region", LABEL_VALUE), kept)
     collect = _rewriter(collected)
     for kind, role in roles.items():

@@ -73,7 +73,10 @@ T = TypeVar("T", bound=Struct)
 
 
 _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
-    TextCategory.ADDRESS: "ContainerPort.host_ip ServiceSpec.cluster_ip ServiceSpec.external_ips",
+    TextCategory.ADDRESS: """
+        ContainerPort.host_ip ServiceSpec.cluster_ip ServiceSpec.external_ips IPBlock.cidr
+        IPBlock.excepted
+    """,
     TextCategory.ANNOTATIONS: "ObjectMeta.annotations",
     TextCategory.ATTRIBUTE: """
         Device.attributes Device.capacity DeviceConstraint.distinct_attribute
@@ -108,7 +111,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     TextCategory.GENERATED_NAME: "ObjectMeta.generate_name",
     TextCategory.GROUP: """
         NodeClassReference.group OwnerReference.api_version ResourceClaimConsumerReference.api_group
-        TypedReference.api_group WebhookRule.api_groups PolicyRule.api_groups
+        TypedReference.api_group WebhookRule.api_groups PolicyRule.api_groups BackendRef.group
     """,
     TextCategory.IMAGE: "Container.image ContainerImage.names ImageVolume.reference",
     TextCategory.KEY: """
@@ -123,8 +126,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     """,
     TextCategory.KIND: """
         NodeClassReference.kind ObjectReference.kind OwnerReference.kind TypedReference.kind
-        ScaleTarget.kind
-        WorkloadRef.kind
+        ScaleTarget.kind WorkloadRef.kind BackendRef.kind IngressResourceBackend.kind
     """,
     TextCategory.LABELS: """
         LabelSelector.match_labels ObjectMeta.labels PodSpec.node_selector
@@ -176,7 +178,10 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
         ReclaimablePods.name ResourceFlavorSpec.topology_name
         ServicePort.name ServiceSpec.load_balancer_class Webhook.name
         MatchCondition.name WebhookService.name WebhookService.namespace
-        PolicyBindingSpec.policy_name PolicyRule.resource_names
+        PolicyBindingSpec.policy_name PolicyRule.resource_names BackendRef.name BackendRef.namespace
+        BindingSubject.name BindingSubject.namespace IngressResourceBackend.name RoleRef.name
+        IngressServiceBackend.name IngressSpec.ingress_class_name IngressTls.secret_name
+        MonitorEndpoint.port MonitoredNamespaces.match_names ServiceBackendPort.name
     """,
     TextCategory.NAMES_AND_TIMES: "PodDisruptionBudgetStatus.disrupted_pods",
     TextCategory.NUMBER: """
@@ -200,7 +205,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     TextCategory.POLICY_EXPRESSION: """
         PolicyExpression.expression PolicyVariable.expression PolicyVariable.name
     """,
-    TextCategory.PORT: "ServicePort.target_port",
+    TextCategory.PORT: "MonitorEndpoint.target_port NetworkPolicyPort.port ServicePort.target_port",
     TextCategory.QUANTITIES: """
         ResourceTransformation.outputs
         ClaimResources.requests ContainerStatus.allocated_resources Guarantee.resource
@@ -307,7 +312,8 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
         ServicePort.protocol ServiceSpec.external_traffic_policy ServiceSpec.ip_families
         ServiceSpec.type Webhook.failure_policy WebhookRule.operations WebhookRule.resources
         WebhookRule.scope PolicyRule.operations PolicyRule.resources PolicyRule.scope
-        PolicyBindingSpec.validation_actions
+        PolicyBindingSpec.validation_actions BindingSubject.kind RoleRef.kind
+        NetworkPolicyPort.protocol NetworkPolicySpec.policy_types
         ContainerPolicy.controlled_values ContainerPolicy.mode UpdatePolicy.update_mode
     """,
 }
@@ -472,7 +478,7 @@ def fields_of_types() -> Mapping[Any, tuple[types.Field, ...]]:
     """Return the fields of every API type, including nested types and Kueue's settings."""
     from kschedx.model.api import kueue
 
-    return _with_nested_types([kueue.KueueSettings, *(kind.type for kind in kinds.ALL)])
+    return _with_nested_types([kueue.KueueSettings, *(kind.type for kind in kinds.SAVED)])
 
 
 def _with_nested_types(classes: Iterable[Any]) -> Mapping[Any, tuple[types.Field, ...]]:

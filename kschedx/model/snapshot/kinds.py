@@ -93,6 +93,8 @@ class Kind(Record, dict=True):
     """The `kind` in manifests if it differs from the type's name, such as "Job" for VolcanoJob."""
     only_names: tuple[str, ...] = ()
     """If not empty, only objects with these names are read, such as specific ConfigMaps."""
+    is_link_end: bool = False
+    """Whether the kind is read only for its links to other objects. See `LINK_ENDS`."""
 
     @cached_property
     def type(self) -> _Type:
@@ -118,11 +120,11 @@ class Kind(Record, dict=True):
     @cached_property
     def name(self) -> str:
         """The name of the kind in kschedx. It is unique: Volcano's Job is "VolcanoJob"."""
-        return (
-            self.type_or_deferred.name
-            if isinstance(self.type_or_deferred, DeferredClass)
-            else self.type_or_deferred.kind_name
-        )
+        if not isinstance(self.type_or_deferred, DeferredClass):
+            return self.type_or_deferred.kind_name
+        if self.is_link_end and self.is_custom:  # as for any other custom kind in a manifest
+            return f"{self.manifest_kind or self.type_or_deferred.name}.{self.groups[0]}"
+        return self.type_or_deferred.name
 
     @cached_property
     def is_kept_whole(self) -> bool:
@@ -343,6 +345,63 @@ ALL: Final[tuple[Kind, ...]] = (
     *OPERATOR_KINDS,
 )
 
+
+def _link_end(path: str, plural: str, *groups: str, **fields: Any) -> Kind:
+    """Return the Kind of the API class at `path`, such as "routes.Ingress"."""
+    deferred = DeferredClass[Any](f"kschedx.model.api.{path}", Object)
+    return Kind(deferred, groups, plural, is_link_end=True, **fields)
+
+
+_custom_end: Final = partial(_link_end, is_custom=True)
+# Only a policy that a change writes matters, so these are never listed.
+_policy_end: Final = partial(_custom_end, is_read_from_cluster=False)
+_CALICO: Final = ("projectcalico.org", "crd.projectcalico.org")
+_RBAC: Final = "rbac.authorization.k8s.io"
+LINK_ENDS: Final = (
+    _link_end("routes.Ingress", "ingresses", "networking.k8s.io", "extensions"),
+    _link_end("network_policies.NetworkPolicy", "networkpolicies", "networking.k8s.io"),
+    _link_end("bindings.RoleBinding", "rolebindings", _RBAC),
+    _link_end("bindings.ClusterRoleBinding", "clusterrolebindings", _RBAC, namespaced=False),
+    _custom_end("routes.HTTPRoute", "httproutes", "gateway.networking.k8s.io"),
+    _custom_end("routes.GRPCRoute", "grpcroutes", "gateway.networking.k8s.io"),
+    _custom_end("monitors.ServiceMonitor", "servicemonitors", "monitoring.coreos.com"),
+    _custom_end("monitors.PodMonitor", "podmonitors", "monitoring.coreos.com"),
+    _policy_end("network_policies.CiliumNetworkPolicy", "ciliumnetworkpolicies", "cilium.io"),
+    _policy_end(
+        "network_policies.CiliumClusterwideNetworkPolicy",
+        "ciliumclusterwidenetworkpolicies",
+        "cilium.io",
+        namespaced=False,
+    ),
+    _policy_end(
+        "network_policies.CalicoNetworkPolicy",
+        "networkpolicies",
+        *_CALICO,
+        manifest_kind="NetworkPolicy",
+    ),
+    _policy_end(
+        "network_policies.CalicoGlobalNetworkPolicy",
+        "globalnetworkpolicies",
+        *_CALICO,
+        manifest_kind="GlobalNetworkPolicy",
+        namespaced=False,
+    ),
+)
+"""The kinds that are read only for their links to other objects, such as to a Service's port.
+
+They do not affect scheduling, so they are not in `ALL`, and a request treats them like kinds
+without a type. A snapshot has their typed objects only if the command can change a link.
+"""
+LINK_END_BY_NAME: Final = {
+    f"{kind.kind}.{group}" if kind.is_custom else kind.name: kind
+    for kind in LINK_ENDS
+    for group in kind.groups
+}
+"""The kinds of `LINK_ENDS` by the kind in an `ObjectName`."""
+LISTED_LINK_ENDS: Final = tuple(kind for kind in LINK_ENDS if kind.is_read_from_cluster)
+SAVED: Final = (*ALL, *LISTED_LINK_ENDS)
+"""The kinds that a snapshot file can have."""
+
 _ALWAYS_READ_GROUPS: Final = (
     *_KARPENTER,
     "karpenter.k8s.aws",
@@ -355,9 +414,7 @@ _ALWAYS_READ_GROUPS: Final = (
 
 def _is_add_on(kind: Kind) -> bool:
     """Return whether a kind may be missing from an older snapshot file or RBAC role."""
-    if (
-        kind.type_or_deferred is PodMetrics
-    ):  # metrics are optional, so no input counts as lacking them
+    if kind.type_or_deferred is PodMetrics:  # they are optional, so no input counts as lacking them
         return False
     return (
         (kind.is_custom and kind.groups[0] not in _ALWAYS_READ_GROUPS)
@@ -406,7 +463,9 @@ ReplicaSets and ControllerRevisions are among them, as their templates show what
 OTHER_APPLIED_KINDS: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
 """The kinds besides workloads for which kschedx works out who has applied which field."""
 BY_NAME: Final = {kind.name: kind for kind in ALL}
-BY_TYPE: Final = LazyDict[_Type, Kind](lambda kind: BY_NAME[kind.kind_name])
+BY_TYPE: Final = LazyDict[_Type, Kind](
+    lambda kind: BY_NAME.get(kind.kind_name) or LINK_END_BY_NAME[kind.kind_name]
+)
 """The Kind of each Python type. Entries are made on first use, so `in` does not work here.
 
 To ask whether a type has a Kind, use `BY_NAME`.

@@ -25,7 +25,9 @@ from kschedx.model.api.meta import Object, Struct
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 
-CLUSTER_SCOPED: Final = frozenset(kind.name for kind in kinds.ALL if not kind.namespaced)
+CLUSTER_SCOPED: Final = frozenset(
+    kind.name for kind in (*kinds.ALL, *kinds.LINK_ENDS) if not kind.namespaced
+)
 
 # A saved snapshot is a Kubernetes List. These annotations on the List hold the facts about it.
 VERSION: Final = "kschedx.io/kubernetes-version"

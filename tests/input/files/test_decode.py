@@ -182,18 +182,18 @@ def test_the_last_duplicate_wins_and_is_reported() -> None:
 
 
 def test_skipped_objects_are_counted() -> None:
-    ingress = {"apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "metadata": {"name": "i"}}
+    endpoints = {"apiVersion": "v1", "kind": "Endpoints", "metadata": {"name": "i"}}
     role = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role"}
     secret = {"apiVersion": "v1", "kind": "Secret"}
 
     builder = SnapshotBuilder()
     builder.reads_dumps = True
-    dump = json.dumps([ingress, pod("a"), role, ingress, secret, {"x": 1}])
+    dump = json.dumps([endpoints, pod("a"), role, endpoints, secret, {"x": 1}])
     read_document(Document("f.json", dump.encode()), builder)
 
     assert builder.snapshot().notes == (
         "skipped 1 document without a kind",
-        "skipped 3 objects that kschedx does not read: 2 Ingress, 1 Role",
+        "skipped 3 objects that kschedx does not read: 2 Endpoints, 1 Role",
     )
 
 

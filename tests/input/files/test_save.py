@@ -16,7 +16,7 @@ from kschedx.base.record import replace
 from kschedx.input.files.load import read_files
 from kschedx.input.files.save import encode_snapshot, trim_snapshot, write_snapshot_file
 from kschedx.model.api.pod import Pod
-from kschedx.model.snapshot.kinds import ADD_ONS
+from kschedx.model.snapshot.kinds import ADD_ONS, LISTED_LINK_ENDS
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import budget, node, pod, snapshot
 
@@ -47,7 +47,7 @@ def test_the_file_is_a_list(tmp_path: Path) -> None:
         "kschedx.io/taken-at": "2026-03-01T00:00:00Z",
         "kschedx.io/complete": "true",
         "kschedx.io/unread": "CSINode,ResourceClaim",
-        "kschedx.io/asked": ",".join(sorted(kind.name for kind in ADD_ONS)),
+        "kschedx.io/asked": ",".join(sorted(kind.name for kind in (*ADD_ONS, *LISTED_LINK_ENDS))),
         "kschedx.io/switches": "true",
         "kschedx.io/history": "true",
     }

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Self
 
 from kschedx.base.record import Record, cached_property
+from kschedx.changes.deploy.link_ends import changes_by_writes, typed_link_end
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Namespace
@@ -16,6 +17,7 @@ from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
+from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.write import Refused, Write
 
@@ -91,6 +93,27 @@ def changed_objects(writes: Iterable[Write]) -> dict[ObjectName, ChangedObject]:
     return {name: changed for name, changed in versions.items() if changed.old != changed.new}
 
 
+def changed_link_ends(result: ChangeResult) -> dict[ObjectName, ChangedObject]:
+    """Return the objects of `kinds.LINK_ENDS` that differ after a change.
+
+    A write has no typed form of these. If the kind was not read, the manifest that Helm or --base
+    shows stands in for the old object.
+    """
+    after = dict(changes_by_writes(result.options.writes))
+    for command in result.commands:
+        after |= command.end.request.link_ends
+    last_applied = {write.name: write.before.document for write in reversed(result.writes)}
+    changed = {}
+    for name, new in after.items():
+        kind = LINK_END_BY_NAME[name.kind]
+        old = result.before.get(kind.type, kind.key(name.name, name.namespace))
+        if old is None and not result.before.was_read(kind.type, name.namespace):
+            old = typed_link_end(name, last_applied.get(name))
+        if old != new:
+            changed[name] = ChangedObject(old, new)
+    return changed
+
+
 class LinkedChange(Record, dict=True):
     """A change, as the rows of the table of links see it."""
 
@@ -99,7 +122,7 @@ class LinkedChange(Record, dict=True):
 
     @classmethod
     def of(cls, result: ChangeResult) -> Self:
-        return cls(result, changed_objects(result.writes))
+        return cls(result, changed_objects(result.writes) | changed_link_ends(result))
 
     @cached_property
     def before(self) -> LinkedCluster:
