@@ -153,6 +153,8 @@ class ChangeResult(Record, dict=True):
     """The written CronJobs whose next run has no room, which is not the fault of the change."""
     knows_earlier_state: bool = True
     """False if `check` has neither a cluster nor a base, so that every object seems new."""
+    has_unread_input: bool = False
+    """Whether a chart, a kustomization or another part of the manifests was not rendered."""
     unread_configs: tuple[Assumption, ...] = ()
     """The ConfigMaps and Secrets of the new pods about which the live cluster would not tell."""
 

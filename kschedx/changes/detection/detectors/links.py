@@ -59,6 +59,7 @@ def _as_risk(broken: BrokenLink, kind: LinkKind, link: Link, change: LinkedChang
         broken.clause,
         broken.cause,
         broken.rows,
+        broken.outlook,
         facts=broken,
         suspect_fields=tuple(
             dict.fromkeys(replace(end.field, object=end.object) for end in ends if end.field)

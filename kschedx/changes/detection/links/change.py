@@ -5,7 +5,7 @@ if it mends the link in a later one.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Self
+from typing import Final, Self
 
 from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.link_ends import changes_by_writes, typed_link_end
@@ -17,9 +17,14 @@ from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
+from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.write import Refused, Write
+
+_NOT_IN_SPEC: Final = ("metadata", "status")
+_TARGET_NAMESPACE_FIELDS: Final = ("spec.targetNamespace", "spec.destination.namespace")
+"""Where the resources of Flux, k3s and Argo CD name the namespace into which they deploy."""
 
 
 class ChangedObject(Record):
@@ -69,9 +74,6 @@ class ChangedObject(Record):
             return True
         fields = (name for name in self.item.__struct_fields__ if name not in _NOT_IN_SPEC)
         return any(getattr(self.old, name) != getattr(self.new, name) for name in fields)
-
-
-_NOT_IN_SPEC = ("metadata", "status")
 
 
 def _pod_templates(item: Object | None) -> Sequence[PodTemplate]:
@@ -144,6 +146,32 @@ class LinkedChange(Record, dict=True):
     def written(self) -> Collection[ObjectName]:
         """The objects that the change writes or deletes, including those that stay as they are."""
         return {write.name for write in self.result.writes}
+
+    def may_make_services_in(self, namespace: str) -> bool:
+        """Return whether an unread part of the change, or an operator, may make Services there.
+
+        An Ingress often leads to a Service of a remote chart. That is in no manifest, and not yet
+        in the cluster, but the link holds.
+        """
+        return self.result.has_unread_input or namespace in self._operated_namespaces
+
+    @cached_property
+    def _operated_namespaces(self) -> Collection[str]:
+        """The namespaces in which a written custom resource deploys something."""
+        is_cluster_assumed = bool(self.result.before.invented_node_count)
+        namespaces = set()
+        for write in self.result.writes:
+            document = write.after.document
+            group = str(document.get("apiVersion")).rpartition("/")[0]
+            if "." not in group or isinstance(write.after.typed_object, PodOwner):
+                continue
+            # A real cluster already has what an unchanged resource makes.
+            if not is_cluster_assumed and write.is_unchanged:
+                continue
+            if makes_pods(group, str(document.get("kind")), document.get("spec")):
+                targets = (text_at(document, path) for path in _TARGET_NAMESPACE_FIELDS)
+                namespaces.add(next(filter(None, targets), write.name.namespace))
+        return namespaces
 
     def _with(self, changes: Collection[ChangedObject]) -> LinkedCluster:
         """Return the cluster with these objects written or deleted."""

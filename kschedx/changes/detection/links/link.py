@@ -64,6 +64,8 @@ class BrokenLink(Repairable, kw_only=True):
     cause: str
     """A clause on how the two ends disagree."""
     rows: tuple[Row, ...] = ()
+    outlook: str = ""
+    """Sentences on what follows, such as "The rollout would then stop."."""
     is_certain: bool = True
     """False if the link may work all the same, as a container can listen on an undeclared port."""
     verdict: Verdict | None = None
@@ -84,6 +86,9 @@ class LinkCode(StrEnum):
     MOVED_PORT = "moved-port"
     MOVED_TARGET_PORT = "moved-target-port"
     PORT_OF_OLD_PODS = "port-of-old-pods"
+    PROBE_PORT = "probe-port"
+    ROUTE_PORT = "route-port"
+    ROUTE_SERVICE = "route-service"
 
 
 FindLinks = Callable[[LinkedCluster, Collection[str]], Iterable[Link]]
