@@ -30,7 +30,7 @@ from kschedx.input.files.manifests import Manifests
 from kschedx.input.files.settings_file import read_value
 from kschedx.model.api.node import Node
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import RESTART_ANNOTATION
+from kschedx.model.api.workloads.workload import RESTARTED_AT
 from kschedx.model.cluster.workloads.ownership import Owner, pods_of
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -83,14 +83,14 @@ def _manifests(item: Rollable, snapshot: Snapshot, file: str) -> tuple[Manifests
     for container in spec["template"]["spec"]["containers"]:
         container.setdefault("image", "app")  # some cases leave it out
     same = document(kind.api_version, kind.kind, named, spec=spec)
-    spec["template"]["metadata"].setdefault("annotations", {})[RESTART_ANNOTATION] = "true"
+    spec["template"]["metadata"].setdefault("annotations", {})[RESTARTED_AT] = "true"
     return manifests(same), manifests(document(kind.api_version, kind.kind, named, spec=spec))
 
 
 def _restart_command(item: Rollable) -> str:
     """Return a patch, since `kubectl rollout restart` knows no custom kind."""
     kind = BY_TYPE[type(item)]
-    patch = {"spec": {"template": {"metadata": {"annotations": {RESTART_ANNOTATION: "true"}}}}}
+    patch = {"spec": {"template": {"metadata": {"annotations": {RESTARTED_AT: "true"}}}}}
     target = f"{kind.resource}.{kind.groups[0]}/{item.name} -n {item.namespace}"
     return f"kubectl patch {target} --type=merge -p '{json.dumps(patch)}'"
 

@@ -11,6 +11,7 @@ from typing import Final
 
 from kschedx.base.similar import nearest_first
 from kschedx.base.words import join_names
+from kschedx.model.api.additions import Addition, AdditionSource
 from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import PODS
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
@@ -21,7 +22,6 @@ from kschedx.model.cluster.admission.pod_creation import (
 )
 from kschedx.model.cluster.admission.quotas import QuotaRefusal, counted_resource
 from kschedx.model.cluster.clock import Calendar
-from kschedx.model.cluster.mutations.addition import Addition, AdditionSource
 from kschedx.model.cluster.wording.units import Unit
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row

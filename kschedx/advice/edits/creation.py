@@ -19,7 +19,7 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import Quantity, to_nano
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION, Templated, Workload
+from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.command_line import (
@@ -49,10 +49,9 @@ class UnreadFieldEdit(PodEdit):
         return pod
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
-        # The annotation stands in for the field, so that a simulation sees a new template.
-        before = workload.template.metadata.annotations.get(CHANGED_FIELDS_ANNOTATION)
-        fields = ", ".join(filter(None, (before, self.field)))
-        return workload.with_template_annotation(CHANGED_FIELDS_ANNOTATION, fields)
+        # The fact stands in for the field, so that a simulation sees a new template.
+        before = workload.template.metadata.facts.changed_fields
+        return workload.with_template_facts(changed_fields=(*before, self.field))
 
     def workload_step(self, workload: Templated) -> Step:
         # These edits write their field whatever it was, and so need no original object.

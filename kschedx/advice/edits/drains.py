@@ -23,7 +23,7 @@ from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Scalable
+from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
@@ -118,7 +118,7 @@ class RestartElsewhere(BeforeDrain):
         if Owner.of(workload) != self.owner:
             return workload
         assert isinstance(workload, Rollable)
-        return workload.with_template_annotation(RESTART_ANNOTATION, self.code)
+        return workload.with_template_facts(restart=self.code)
 
     @property
     def message(self) -> str:

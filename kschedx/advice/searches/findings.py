@@ -49,7 +49,6 @@ from kschedx.changes.detection.single_rollout import AssessedRollout
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.model.cluster.workloads.ownership import pods_of, replica_sets_of
-from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.kubelet import admission_failure
 from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_CLUSTER
@@ -123,7 +122,7 @@ def _search_for_missing_key(facts: MissingKey, cache: OriginCache) -> FixSearch 
         return None  # the object's keys were not read, so there are none to compare
     # A template may be marked as a draft, whose keys a CI pipeline may still provide. Its pods
     # would start in a simulation, so the mark is cleared.
-    workload = target.rollable.with_template_annotation(DRAFT_ANNOTATION, "")
+    workload = target.rollable.with_template_facts(is_draft=False)
     return _search_for_stuck_rollout(cache.applied, replace(target, item=workload))
 
 

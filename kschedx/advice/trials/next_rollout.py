@@ -17,7 +17,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import as_rollable
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.change import Change, Settle
 from kschedx.replay.simulate.conditions import Conditions
@@ -94,7 +94,7 @@ def _simulate_restart(owner: Owner, fixed: Result, plane: ControlPlane) -> Repet
     workload = as_rollable(fixed.world.store.workloads.get(owner))
     if workload is None:
         return None
-    restarted = with_restart_annotation(workload, "again")
+    restarted = with_restart(workload, "again")
     rollout = Rollout(plane, fixed.snapshot, [restarted], deletes_old_pods=True)
     # By default, the simulation takes the least favourable order of events.
     simulated = rollout.simulate()

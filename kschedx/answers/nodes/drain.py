@@ -36,15 +36,12 @@ from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.changes.scenarios.drain.variants import Blockers
 from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks
+from kschedx.model.api.additions import AdditionSource
 from kschedx.model.api.node import Node
 from kschedx.model.api.selectors import EXISTS, Selector
 from kschedx.model.api.webhooks import ValidatingWebhookConfiguration
 from kschedx.model.cluster.clock import Timing, format_duration
-from kschedx.model.cluster.mutations.addition import (
-    AdditionSource,
-    additions_of,
-    describe_additions,
-)
+from kschedx.model.cluster.mutations.addition import additions_of, describe_additions
 from kschedx.model.cluster.nodes.pools import pools_of
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -41,7 +41,7 @@ from kschedx.model.cluster.admission.quotas import QuotaRefusal, counted_resourc
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.wording.round_amounts import smallest_amount
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -249,7 +249,7 @@ class _Search(Record, dict=True):
 
         changed = with_container(workload, self.question.container, resize)
         # An unchanged template starts no rollout, so force one as `kubectl rollout restart` does.
-        return changed if steps != self._current else with_restart_annotation(changed)
+        return changed if steps != self._current else with_restart(changed)
 
     def _probe(self, steps: int) -> _Probe:
         """Simulate the rollout with a value in one order of events. The result is cached."""

@@ -10,8 +10,11 @@ from kschedx.advice.searches.refusal_message import refusal_message
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import did_you_mean, likely_intended_name
+from kschedx.model.api.change import three_way_merge
+from kschedx.model.api.facts import NO_FACTS
 from kschedx.model.api.field_paths import field_at, leaves_in, with_field
 from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.meta import with_facts
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY
@@ -19,6 +22,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.validation import InvalidField, RefusalAdvice, ValidationFault
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import RESTARTED_AT
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import raised_limits, refused_request
@@ -31,6 +35,7 @@ from kschedx.model.ecosystem.owner_kind import RESOURCES
 from kschedx.model.snapshot.custom_resources import TYPES
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.apiserver.objects.rollout_intent import RolloutIntent, next_restart_time
 from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.validation.formats import RESOURCE_NAME
 from kschedx.replay.apiserver.write import Refused, Write
@@ -91,16 +96,33 @@ def _patch(server: Server, old: Rollable, new: Rollable) -> SentChange:
         server.known.store(ObjectName.of(old), server.known.snapshot_version_of(old))
     document = server.document(old)
     before = as_document(old)
-    after = as_document(new)
+    is_restart = new.template.metadata.facts.restart != old.template.metadata.facts.restart
+    after = as_document(_with_restart_time(new) if is_restart else new)
     for path, _ in (*leaves_in(before), *leaves_in(after)):
         value = field_at(after, path)
         if value != field_at(before, path):
             document = with_field(document, path, value)
-    write = server.update(old, document, "kubectl-patch")
+    write = server.update(old, document, "kubectl-patch", RolloutIntent(is_restart=is_restart))
     if isinstance(write, Refused):
         return SentChange(new, (write,), _explained_refusal(write, new, server.snapshot))
     assert isinstance(write.item, Rollable)
-    return SentChange(write.item, (write,))
+    # The document lacks what kschedx knows from the manifests of --to, such as a changed `env`.
+    template = write.item.template
+    facts = three_way_merge(NO_FACTS, template.metadata.facts, old.template.metadata.facts)
+    if facts == template.metadata.facts:
+        return SentChange(write.item, (write,))
+    return SentChange(write.item.with_template(with_facts(template, facts)), (write,))
+
+
+def _with_restart_time(item: Rollable) -> Rollable:
+    """Return the workload with the annotation that `kubectl rollout restart` would write."""
+    time = next_restart_time(*item.templates)
+
+    def annotate(template: PodTemplate) -> PodTemplate:
+        annotations = {**template.metadata.annotations, RESTARTED_AT: time}
+        return replace(template, metadata=replace(template.metadata, annotations=annotations))
+
+    return item.with_each_template(annotate)
 
 
 def _explained_refusal(write: Refused, new: Rollable, snapshot: Snapshot) -> InvalidField:

@@ -25,7 +25,7 @@ from kschedx.changes.deploy.contents import contents_after_patch
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, role_in_script
 from kschedx.changes.deploy.kubectl.default_flags import DefaultFlags
-from kschedx.changes.deploy.kubectl.edits import Edit
+from kschedx.changes.deploy.kubectl.edits import Edit, RolloutEdit
 from kschedx.changes.deploy.link_ends import typed_link_end
 from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
 from kschedx.changes.deploy.request import Request
@@ -386,9 +386,12 @@ class EditObjects(ChangingCommand, kw_only=True):
             if server.fix_omits(name) or self._has_given_up(request):
                 continue
             try:
-                document = self.edit(server.document(item), item, server)
-                document = server.corrected(name, document)
-                write = request.require_accepted(server.update(item, document, self.manager))
+                edited = self.edit(server.document(item), item, server)
+                edited = edited if isinstance(edited, RolloutEdit) else RolloutEdit(edited)
+                document = server.corrected(name, edited.document)
+                write = request.require_accepted(
+                    server.update(item, document, self.manager, edited.intent)
+                )
                 if write.changes_spec and self.verb != "rollout restart":
                     server.edited.add(name)
                 request.writes.append(write)

@@ -44,7 +44,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.budgets import BudgetIndex
 from kschedx.model.cluster.workloads.ownership import Owner, users_of_template
 from kschedx.model.cluster.workloads.pod_counts import has_failure_on_record
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.cluster.workloads.scalers import workload_scaled_by
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.events import workloads_lacking_pods
@@ -189,7 +189,7 @@ class SimulationWriter(Record):
             name = ObjectName.of(item)
             owner = Owner.of(item)
             if name not in getting_new_pods and owner in world.store.workloads:
-                restarted = with_restart_annotation(item)
+                restarted = with_restart(item)
                 self._write_workload(restarted, Stored(Version(item), Version(restarted)))
                 self.request.notes.append(reload_note(name, write.name))
 

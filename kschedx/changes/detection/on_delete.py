@@ -15,7 +15,7 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.replay.simulate.change import Action, Apply, Settle, waits_for_deletion
 from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.replay.simulate.run import Result
@@ -114,7 +114,5 @@ class OnDeleteReplacements(Record, dict=True):
         if not isinstance(stored, Rollable):
             return False
         scenario = self.run.scenario
-        restart = Rollout(
-            scenario.control_plane, scenario.snapshot, [with_restart_annotation(stored, "next")]
-        )
+        restart = Rollout(scenario.control_plane, scenario.snapshot, [with_restart(stored, "next")])
         return not replace(restart, deletes_old_pods=True).simulate().succeeds

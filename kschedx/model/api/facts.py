@@ -4,7 +4,8 @@ For example, a pod template may be a draft whose image a CI pipeline still fills
 travels with its object in `metadata.facts`. It is no part of the Kubernetes object: no manifest or
 cluster can set it, and `as_document` leaves it out.
 
-Facts count when objects are compared or hashed, so a template with other facts is another revision.
+Facts count when objects are compared or hashed. Between templates, `as_revision` keeps only those
+that stand for a change.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 from kschedx.base.record import Record
 
 if TYPE_CHECKING:
+    from kschedx.model.api.additions import Addition, RealPod
     from kschedx.model.api.pod_links import PodLinks
     from kschedx.model.api.saved_facts import (
         FieldOwners,
@@ -33,6 +35,22 @@ class Undecodable:
     """A type of field that msgspec refuses to fill from JSON or YAML, and does not look into."""
 
     __slots__ = ()
+
+
+class RestoredRevision(Record):
+    """The revision whose pod template a rollback has restored."""
+
+    name: str
+    fingerprint: str = ""
+    """The hash of the templates as they were restored, by which a later edit shows."""
+
+
+class UnknownFields(Record):
+    """The fields of an operator's resource that the CRD which kschedx knows does not define."""
+
+    paths: tuple[str, ...]
+    values_hash: int
+    """A hash of the fields, so that a change of their values shows."""
 
 
 class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
@@ -73,10 +91,41 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
     links: PodLinks | None = None
     """What a workload's pod spec says about other objects. Read it with `pod_links_of`."""
 
-    # Facts that last for one run.
+    # Facts that last for one run: those that make a pod template another revision.
+
+    restart: str = ""
+    """A word that stands for a restart of the template's pods. Another word is another restart."""
+    changed_fields: tuple[str, ...] = ()
+    """The changed fields of a template that its type lacks, such as `env`."""
+    has_unseen_change: bool = False
+    """Whether a template has changed in a field that OpenKruise cannot update in place."""
+    pod_refusal: str = ""
+    """Why the API server accepts a template, but refuses its pods."""
+
+    # The other facts that last for one run. Pods inherit those of their template.
 
     is_draft: bool = False
     """Whether a CI pipeline may still fill in the image and the references of this template."""
+    real_pod: RealPod | None = None
+    """The pod that a server-side dry run has returned for a template."""
+    restored_revision: RestoredRevision | None = None
+    possible_revision: str = ""
+    """A revision whose template a written workload has as far as the incomplete input shows."""
+    additions: tuple[Addition, ...] = ()
+    """What admission has added to a simulated pod."""
+    has_unknown_driver: bool = False
+    """Whether the provisioner of a simulated volume may or may not be a CSI driver."""
+    unknown_fields: UnknownFields | None = None
+
+    @property
+    def of_revision(self) -> ObjectFacts:
+        """Only the facts that make a pod template another revision."""
+        return ObjectFacts(
+            restart=self.restart,
+            changed_fields=self.changed_fields,
+            has_unseen_change=self.has_unseen_change,
+            pod_refusal=self.pod_refusal,
+        )
 
     @property
     def found_on_reading(self) -> ObjectFacts:

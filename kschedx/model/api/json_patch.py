@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 import msgspec
 
 from kschedx.model.api.facts import FACTS_KEY
-from kschedx.model.api.meta import Struct
+from kschedx.model.api.meta import ObjectMeta, Struct
 
 Operation = Mapping[str, Any]
 """One operation of a patch, such as {"op": "replace", "path": "/spec/replicas", "value": 3}."""
@@ -185,7 +185,24 @@ def patched_document(document: Any, patch: Iterable[Operation]) -> Any:
 def apply_patch(value: T, patch: Iterable[Operation]) -> T:
     """Return a copy of an API value with the patch applied; unchanged if a path is missing."""
     document = patched_document(as_document(value), patch)
-    return value if document is None else msgspec.convert(document, type(value))
+    if document is None:
+        return value
+    return with_facts_of(value, msgspec.convert(document, type(value)))
+
+
+def with_facts_of(source: Any, converted: T) -> T:
+    """Give back its facts to a value that was converted from the document of `source`."""
+    if isinstance(converted, ObjectMeta):
+        return msgspec.structs.replace(converted, facts=source.facts)
+    restored = {}
+    for name in converted.__struct_fields__:
+        old = getattr(source, name)
+        new = getattr(converted, name)
+        if isinstance(new, Struct) and type(old) is type(new):
+            part = with_facts_of(old, new)
+            if part != new:  # msgspec omits a default only if it is the very same value
+                restored[name] = part
+    return msgspec.structs.replace(converted, **restored)
 
 
 def _locate(document: Any, pointer: str) -> tuple[Any, Any]:

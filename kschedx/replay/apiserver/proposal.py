@@ -40,6 +40,7 @@ from kschedx.replay.apiserver.objects.documents import (
     with_string_data_encoded,
 )
 from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.objects.rollout_intent import NO_INTENT, RolloutIntent
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.write import schema_in
 
@@ -56,6 +57,7 @@ class Proposal(Record, kw_only=True):
     knows_field_owners: bool = True
     """Whether it is known which fields the last apply has set."""
     method: WriteMethod = WriteMethod()
+    intent: RolloutIntent = NO_INTENT
     update: WorkloadUpdate | None = None
     """What changes in the spec of an existing workload. `with_typed_object` sets this."""
 
@@ -114,6 +116,8 @@ class Proposal(Record, kw_only=True):
         if isinstance(old, APPLIED_WORKLOADS):
             update = self._workload_update(old, cluster, release)
             new = update.item
+            if isinstance(new, Workload) and self.intent != NO_INTENT:
+                new = new.with_each_template(self.intent.mark)
         else:
             # A request does not change the status.
             status = {"status": old.status} if hasattr(old, "status") else {}

@@ -29,8 +29,6 @@ from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import (
-    CHANGED_FIELDS_ANNOTATION,
-    INVALID_POD_ANNOTATION,
     PodOwner,
     Workload,
 )
@@ -68,7 +66,8 @@ from kschedx.replay.apiserver.objects.documents import (
 from kschedx.replay.apiserver.objects.known import KnownObjects
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy, without_copy_mark
-from kschedx.replay.apiserver.objects.revisions import Revisions, without_revision_name
+from kschedx.replay.apiserver.objects.revisions import Revisions
+from kschedx.replay.apiserver.objects.rollout_intent import NO_INTENT, RolloutIntent
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.api_versions import refusal_if_not_served
@@ -200,7 +199,9 @@ class Server:
             | dict(added.original_documents),
         )
 
-    def update(self, old: Object, document: Any, manager: str = "") -> Stored | Refused:
+    def update(
+        self, old: Object, document: Any, manager: str = "", intent: RolloutIntent = NO_INTENT
+    ) -> Stored | Refused:
         """Store `document`, an edited copy of the object `old`, in the name of a field manager."""
         named = RequestedObject.of(old)
         before = _filled_in(self.known.version_of(old))
@@ -222,7 +223,9 @@ class Server:
             return Refused(Version(old), Version(old), named, validation)
         after = Version(None, check.pruned if ignored else document, before.known_fields)
         method = WriteMethod(manager=manager)
-        proposal = Proposal(requested_object=named, before=before, after=after, method=method)
+        proposal = Proposal(
+            requested_object=named, before=before, after=after, method=method, intent=intent
+        )
         try:
             return self._validate_and_store(named, validation, proposal)
         except WrongTypeError as error:
@@ -516,7 +519,7 @@ class Server:
         )
 
     def _store(self, write: Stored, proposal: Proposal) -> Stored:
-        """Store an accepted write, with the template annotations that the simulation needs."""
+        """Store an accepted write, with the facts about its template that the simulation needs."""
         old = proposal.before.typed_object
         new = write.after.typed_object
         with_start = partial(
@@ -528,7 +531,7 @@ class Server:
                 proposal.known_fields is Knowledge.SNAPSHOT_ONLY and new.templates == old.templates
             )
             if may_hide_change and (fields := describe_added_settings(old, new, self.initial)):
-                new = new.with_template_annotation(CHANGED_FIELDS_ANNOTATION, fields)
+                new = new.with_template_facts(changed_fields=(fields,))
             new = self.revisions.add(old, new, proposal, with_start)
         elif isinstance(new, Workload) and old is None:
             new = with_start(new)
@@ -546,13 +549,12 @@ class Server:
             if each.fault is ValidationFault.OF_PODS and each.path
         )
         if isinstance(new, PodOwner) and (invalid := next(pod_problems, None)):
-            new = new.with_template_annotation(INVALID_POD_ANNOTATION, invalid.message)
+            new = new.with_template_facts(pod_refusal=invalid.message)
         # Later requests meet this version as the stored object, also if it began as a manifest.
         knowledge = proposal.known_fields
         if knowledge is Knowledge.MANIFEST_ONLY:
             knowledge = Knowledge.WHOLE
-        document = without_revision_name(proposal.after.document)
-        self.known.store(write.name, Version(None, document, knowledge))
+        self.known.store(write.name, Version(None, proposal.after.document, knowledge))
         if new is not None:
             self.snapshot = self.snapshot.with_objects([new])
         return replace(write, after=replace(write.after, typed_object=new))

@@ -25,7 +25,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of, rollable_owner
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate import chance
@@ -434,9 +434,7 @@ def find_stop_of_restart(result: Result, item: Rollable) -> Stop | None:
     owner = Owner.of(item)
     if not item.replaces_pods or not world.is_idle:
         return None
-    result.continue_with(
-        Apply((with_restart_annotation(item),)), Settle(_until_pod_is_ready(world, owner))
-    )
+    result.continue_with(Apply((with_restart(item),)), Settle(_until_pod_is_ready(world, owner)))
     mark_unknown_scale_ups(world, active_pods_of(owner, world.store))
     after = read_outcome(world, owner)
     if after.stop is None or after.stop.code not in LACKING_STOP_CODES:

@@ -171,7 +171,9 @@ def _named_pod(pod: Pod, stateful_set: StatefulSet | None, replacement: PodRepla
     controller = next(
         reference for reference in pod.metadata.owner_references if reference.controller
     )
-    metadata = ObjectMeta(labels=pod.labels, annotations=pod.metadata.annotations)
+    metadata = ObjectMeta(
+        labels=pod.labels, annotations=pod.metadata.annotations, facts=pod.metadata.facts
+    )
     template = PodTemplate(metadata=metadata, spec=replace(pod.spec, node_name=""))
     return NamedPod(
         pod.name,

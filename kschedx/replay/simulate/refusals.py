@@ -20,8 +20,6 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import (
-    CHANGED_FIELDS_ANNOTATION,
-    RESTART_ANNOTATION,
     Workload,
 )
 from kschedx.model.cluster.admission.named_objects import (
@@ -56,7 +54,6 @@ from kschedx.model.cluster.workloads.revisions import changes_since, revisions_o
 from kschedx.model.cluster.workloads.workload_progress import has_unseen_change
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import traits_of
-from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -114,9 +111,7 @@ class Refusals:
         if dry_run and (dry_run.pod_refusal or dry_run.doubt):
             yield dry_run_refusal(dry_run.pod_refusal, dry_run.doubt)
         # If the real API server has just accepted the pod, an earlier report no longer holds.
-        passed_dry_run = REAL_POD_ANNOTATION in pod.metadata.annotations or (
-            dry_run and dry_run.pod
-        )
+        passed_dry_run = pod.metadata.facts.real_pod is not None or (dry_run and dry_run.pod)
         reported = None if passed_dry_run else self.reported(owner, source, admission.snapshot)
         if reported is not None and all(refusal.code != reported.code for refusal in replayed):
             yield reported
@@ -195,17 +190,16 @@ class Refusals:
     def _template_differs(self, stored: Workload, source: Object, *, is_revision: bool) -> bool:
         """Return whether `source` has another template than `stored`, apart from a restart."""
         template = template_of(source)
+        facts = template.metadata.facts
         if is_revision and isinstance(source, Revision):
             changes = changes_since(source, stored, self._snapshot)
-        elif (
-            has_unseen_change(stored) or CHANGED_FIELDS_ANNOTATION in template.metadata.annotations
-        ):
+        elif has_unseen_change(stored) or facts.changed_fields or facts.restored_revision:
             # Either the controller's status is about an earlier spec, or a field has changed that
             # kschedx does not keep, such as `env`.
             return True
         else:
             changes = template_changes(stored.template, template)
-        return any(RESTART_ANNOTATION not in change.path for change in changes)
+        return bool(changes)
 
     def _find_report(self, owner: Owner) -> _ReportedRefusal | None:
         """Return the refusal that a workload's controller reports.

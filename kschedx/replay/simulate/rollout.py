@@ -32,7 +32,6 @@ from kschedx.model.cluster.storage.attachments import AttachedElsewhere
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.revisions import revision_number, without_hash
 from kschedx.model.cluster.workloads.rollbacks import (
-    POSSIBLE_REVISION_ANNOTATION,
     has_saved_fields_of,
     revision_named,
     rolled_back_to,
@@ -469,7 +468,7 @@ class SimulatedRollout(Record, dict=True):
     def check_possible_rollback(self) -> None:
         """Mark a stuck rollout as not checked if it may be a rollback, which would complete."""
         snapshot = self.rollout.snapshot
-        name = self.item.metadata.annotations.get(POSSIBLE_REVISION_ANNOTATION, "")
+        name = self.item.metadata.facts.possible_revision
         revision = revision_named(name, self.item, snapshot)
         if (
             revision is None

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Final
 from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.feature_gates import RESIZE_PREEMPTION_GATE
+from kschedx.model.api.meta import with_facts
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Seconds
@@ -356,13 +357,13 @@ def _prepare_replica_sets(world: World, workload: Workload, before: Workload | N
 
 
 def _with_annotations_of(restored: PodTemplate, replica_set: Workload) -> Workload:
-    """Give a ReplicaSet the annotations that kschedx has added to its restored template.
+    """Give a ReplicaSet what kschedx has added to its restored template.
 
     The two templates are then equal again, so that the controller takes this ReplicaSet back.
     """
     for key, value in restored.metadata.annotations.items():
         replica_set = replica_set.with_template_annotation(key, value)
-    return replica_set
+    return replica_set.with_template(with_facts(replica_set.template, restored.metadata.facts))
 
 
 def _doubt_resizes(world: World) -> None:

@@ -31,7 +31,6 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.requirements import REQUIRES_ANNOTATION
 from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, start_settings_of
-from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
@@ -133,7 +132,7 @@ class StartChecks:
                 continue  # the pods of that earlier revision run with these settings
             # A CI pipeline may still fill in the image and the references of a draft. Such a
             # placeholder is only a doubt, so that it does not hide what goes wrong afterwards.
-            is_placeholder = annotations.get(DRAFT_ANNOTATION) and obstacle.may_be_filled_in
+            is_placeholder = source.metadata.facts.is_draft and obstacle.may_be_filled_in
             if obstacle.is_certain and not is_placeholder:
                 return obstacle
             if not is_as_before:

@@ -13,7 +13,7 @@ from kschedx.changes.scenarios.rollout.report import RolloutRun
 from kschedx.model.api.release import NEWEST_MINOR
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.cluster.clock import format_time
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.replay.engine.queue import Seconds
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from kschedx.replay.schedulers.factory import ENGINES, release_of
@@ -45,7 +45,7 @@ def column(request: SchedulerChoice, policy: SchedulingPolicy) -> tuple[str, Rol
     snapshot = load(["example:upgrade"], release=lambda stated: release_of(request, stated))
     setup = set_up(request, snapshot.version)
     control_plane = ControlPlane(setup.scheduler, setup.server_release)
-    steps = [with_restart_annotation(snapshot.all(StatefulSet)["prod/db"])]
+    steps = [with_restart(snapshot.all(StatefulSet)["prod/db"])]
     rollout = Rollout(control_plane, snapshot, steps, policy=policy)
     simulated = explore(rollout.simulate).worst
     heading = setup.scheduler.name

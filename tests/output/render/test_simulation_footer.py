@@ -7,7 +7,7 @@ import pytest
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, Search
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.replay.simulate.controllers.facts import Basis
 from tests.replay.simulate.clusters import (
@@ -23,7 +23,7 @@ from tests.replay.simulate.clusters import (
 @cache
 def rollout() -> RolloutReport:
     snapshot = cluster(node("n1"), daemon_set("web", "2", "n1"))
-    steps = [with_restart_annotation(workload(snapshot, "web"))]
+    steps = [with_restart(workload(snapshot, "web"))]
     return simulate_upgrade(snapshot, steps, choice(), options(with_fixes=False))
 
 

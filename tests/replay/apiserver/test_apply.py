@@ -13,10 +13,10 @@ import pytest
 
 from kschedx.base.record import replace
 from kschedx.input.files.load import apply_server_defaults
+from kschedx.model.api.facts import FACTS_KEY
 from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Schema
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION
 from kschedx.model.snapshot.admission.unread_fields import ADDED_TEMPLATE_ANNOTATIONS
 from kschedx.replay.apiserver.merging.merge import merge_manifest
 from kschedx.replay.apiserver.method import WriteMethod
@@ -38,7 +38,7 @@ def spec_of(item: Any) -> Any:
 def _stored(value: dict[str, Any]) -> dict[str, Any]:
     for name in {"requests", "limits"} & value.keys():
         value[name] = {key: canonical_quantity(quantity) for key, quantity in value[name].items()}
-    own = CHANGED_FIELDS_ANNOTATION, *ADDED_TEMPLATE_ANNOTATIONS
+    own = FACTS_KEY, *ADDED_TEMPLATE_ANNOTATIONS
     return {k: part for k, part in value.items() if part != {} and k not in own}
 
 

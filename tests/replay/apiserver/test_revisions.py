@@ -9,7 +9,6 @@ from unittest import mock
 import pytest
 
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
-from kschedx.model.snapshot.admission.unread_fields import RESTORED_ANNOTATION
 from tests.questions import ask
 
 LONG_AGO = "2026-01-01T00:00:00Z"
@@ -351,7 +350,7 @@ def test_a_new_request_is_judged_by_the_new_pod_and_not_by_the_old_pending_one(a
 @pytest.mark.parametrize("source", SOURCES)
 def test_a_manifest_cannot_claim_to_be_a_revision(source, answer):
     claiming = template("2", "web:3")
-    claiming["metadata"]["annotations"] = {RESTORED_ANNOTATION: "web-h1"}
+    claiming["metadata"]["annotations"] = {"kschedx.io/restored-revision": "web-h1"}
     cluster = stuck_cluster("Deployment", template("2", "web:2"))
 
     report = answer(cluster, source, *APPLY, applied=manifest("Deployment", claiming))

@@ -12,7 +12,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.replay.engine.plugin import FilterPlugin, Prepared
@@ -63,9 +63,7 @@ def test_why_and_simulation_distinguish_pods_that_differ_only_in_a_label(
     )
     in_row_a = next(name for name, row in rows.items() if row == "a")
 
-    report = simulate_upgrade(
-        snapshot, [with_restart_annotation(workload(snapshot, "db"))], setup, options()
-    )
+    report = simulate_upgrade(snapshot, [with_restart(workload(snapshot, "db"))], setup, options())
     causes = {
         name: [
             blocker.cause.plugin

@@ -19,7 +19,7 @@ from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
 from kschedx.model.api.release import parse_release
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.orders import Choices
@@ -230,7 +230,7 @@ def rolled(
 
     Without steps the template is touched.
     """
-    first = steps or (with_restart_annotation(workload(snapshot, name)),)
+    first = steps or (with_restart(workload(snapshot, name)),)
     plane = control_plane(scheduler(version, gates))
     conditions = {"timing": TIMING, "policy": policy, **conditions}
     return Rollout(plane, snapshot, first, **conditions).simulate(choices)

@@ -2,7 +2,7 @@
 
 from kschedx.advice.fix import Fix
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import RolloutReport
 from tests.replay.simulate.clusters import choice, node, options, pod, stateful_set, workload
@@ -17,7 +17,7 @@ HUNGRY = pod("hungry", "3")
 
 
 def restart_report(snapshot: Snapshot) -> RolloutReport:
-    steps = [with_restart_annotation(workload(snapshot, "web"))]
+    steps = [with_restart(workload(snapshot, "web"))]
     return simulate_upgrade(snapshot, steps, choice(), options())
 
 

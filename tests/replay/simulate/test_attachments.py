@@ -9,7 +9,7 @@ from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.replay.simulate.clusters import (
     Raw,
@@ -142,7 +142,7 @@ def test_pods_on_two_nodes_do_not_share_a_new_volume(
 
 def _fixes(snapshot: Snapshot) -> list[str]:
     report = simulate_upgrade(
-        snapshot, [with_restart_annotation(workload(snapshot, "web"))], choice(), options()
+        snapshot, [with_restart(workload(snapshot, "web"))], choice(), options()
     )
     return [edit.code for fix in report.fixes for edit in fix.edits]
 

@@ -6,7 +6,7 @@ from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.laws import conditional_law
@@ -33,7 +33,7 @@ def _proved(snapshot: Snapshot, name: str = "web") -> bool:
 
 
 def _outcome(snapshot: Snapshot, name: str = "web") -> RolloutOutcome:
-    steps = [with_restart_annotation(workload(snapshot, name))]
+    steps = [with_restart(workload(snapshot, name))]
     return simulate_upgrade(snapshot, steps, choice(), options()).outcome
 
 

@@ -13,7 +13,7 @@ from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.scheduler import Decisions
 from kschedx.replay.schedulers.kube.configuration import API_VERSION, KIND, parse_configuration
@@ -127,7 +127,7 @@ def forgetful(scheduler: KubeScheduler) -> ControlPlane:
 
 def run(snapshot: Snapshot, control_plane: ControlPlane, policy: SchedulingPolicy) -> list[str]:
     """All events, and where the pods are in the end."""
-    steps = [with_restart_annotation(workload(snapshot, "web"))]
+    steps = [with_restart(workload(snapshot, "web"))]
     rollout = Rollout(control_plane, snapshot, steps, TIMING, policy).simulate()
     happens = [f"{m.at_seconds}s {m.code} {m.pod.key} {m.facts}" for m in rollout.events]
     return [
@@ -236,6 +236,6 @@ def test_proved_rollout_completes_beside_pending_pods_with_affinity(
     web = workload(snapshot, "web")
     assume(CapacityProof(control_plane(scheduler()), snapshot).proves_completion(web))
 
-    report = simulate_upgrade(snapshot, [with_restart_annotation(web)], choice(), options())
+    report = simulate_upgrade(snapshot, [with_restart(web)], choice(), options())
 
     assert report.outcome is RolloutOutcome.COMPLETES

@@ -11,7 +11,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release, parse_release
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.pod_view import PodView
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Preemption
 from kschedx.replay.engine.decision import Decision, node_counts_by_cause, rejecting_plugins
@@ -71,7 +71,7 @@ def _evicted(preemption: Preemption | None) -> dict[str, list[str]]:
 @settings(max_examples=share_of(60), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(clusters())
 def test_cached_decisions_equal_those_of_the_scheduler(snapshot: Snapshot) -> None:
-    control_plane, steps = checked(), [with_restart_annotation(workload(snapshot, "web"))]
+    control_plane, steps = checked(), [with_restart(workload(snapshot, "web"))]
 
     Rollout(control_plane, snapshot, steps, TIMING).simulate()
 
@@ -83,7 +83,7 @@ def test_cached_decisions_equal_those_of_the_scheduler(snapshot: Snapshot) -> No
 def test_cached_decisions_equal_those_of_the_scheduler_of_1_11(snapshot: Snapshot) -> None:
     control_plane = ControlPlane(LegacyScheduler(), Release())
     control_plane.decisions = Checked(control_plane.scheduler)
-    steps = [with_restart_annotation(workload(snapshot, "web"))]
+    steps = [with_restart(workload(snapshot, "web"))]
 
     for choices in (Choices(), Choices(takes_last_option=True)):
         Rollout(control_plane, snapshot, steps, TIMING).simulate(choices)
@@ -101,7 +101,7 @@ def test_decision_cache_can_be_shared_between_runs_and_snapshots(
 
     for policy in POLICIES:
         for snapshot in (one, less, other, one):
-            steps = [with_restart_annotation(workload(snapshot, "web"))]
+            steps = [with_restart(workload(snapshot, "web"))]
             Rollout(control_plane, snapshot, steps, TIMING, policy).simulate()
 
     assert control_plane.decisions.compared > 0
@@ -114,7 +114,7 @@ def test_pods_that_fail_together_end_as_if_each_was_tried(
 ) -> None:
     crowd = cluster(*(pod(f"crowd-{n}", cpu) for n, cpu in enumerate(cpus)))
     snapshot = snapshot.with_objects(crowd.all(Pod).values())
-    steps, release = [with_restart_annotation(workload(snapshot, "web"))], parse_release(version)
+    steps, release = [with_restart(workload(snapshot, "web"))], parse_release(version)
 
     def runs() -> Iterator[object]:
         rollout = Rollout(ControlPlane(KubeScheduler(release), release), snapshot, steps, TIMING)

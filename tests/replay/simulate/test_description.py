@@ -4,7 +4,7 @@ from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_replicas, with_requests
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from tests.replay.simulate.clusters import (
     choice,
     cluster,
@@ -49,7 +49,7 @@ def test_pod_too_large_for_all_nodes_is_not_blocked_by_other_pods() -> None:
     snapshot = cluster(node("n1"), pod("waiter", "3"), SET)
     item = workload(snapshot, "web")
 
-    fitting = describe(rolled(snapshot, with_restart_annotation(item)))
+    fitting = describe(rolled(snapshot, with_restart(item)))
     oversized = describe(rolled(snapshot, with_requests(item, "c", {"cpu": "9"})))
 
     assert fitting.waits[0].message == "web-0 waits for room held by waiter"
@@ -61,7 +61,7 @@ def test_undoing_a_daemon_set_needs_no_deletion_by_hand() -> None:
 
     report = simulate_upgrade(
         snapshot,
-        [with_restart_annotation(workload(snapshot, "web"))],
+        [with_restart(workload(snapshot, "web"))],
         choice(),
         options(with_fixes=False),
     )
@@ -80,9 +80,7 @@ def test_every_pending_pod_is_reported_once_even_without_uids() -> None:
         raw["metadata"]["uid"] = ""
     snapshot = cluster(node("n1"), pod("full", "2", on="n1"), stateful_set("db", "1", "n1"), web)
 
-    run = describe(
-        rolled(snapshot, other_workloads=(with_restart_annotation(workload(snapshot, "db")),))
-    )
+    run = describe(rolled(snapshot, other_workloads=(with_restart(workload(snapshot, "db")),)))
 
     pending = [entry.pod for entry in run.timeline if entry.event == "unschedulable"]
     assert pending == ["default/web-0", "default/web-1"]

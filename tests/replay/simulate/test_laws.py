@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.json import render_json
 from kschedx.replay.simulate.rollout import SimulatedRollout
@@ -85,7 +85,7 @@ def _bare(snapshot: Snapshot) -> list[Any]:
 @LAWS
 @given(clusters())
 def test_the_same_input_gives_the_same_bytes(snapshot: Snapshot) -> None:
-    steps = [with_restart_annotation(workload(snapshot, "web"))]
+    steps = [with_restart(workload(snapshot, "web"))]
     texts = {render_json(simulate_upgrade(snapshot, steps, choice(), options())) for _ in range(2)}
 
     assert len(texts) == 1

@@ -12,7 +12,7 @@ from kschedx.changes.scenarios.rollout.change import with_requests
 from kschedx.changes.scenarios.rollout.new_pods import MAX_SIMULATED_CASES, extra_pods
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.simulate.orders import Choices
@@ -45,7 +45,7 @@ FULL = pod("full", "1", on="n2")
 
 
 def _report(snapshot: Snapshot, name: str = "db", **fields: Any) -> RolloutReport:
-    steps = [with_restart_annotation(workload(snapshot, name))]
+    steps = [with_restart(workload(snapshot, name))]
     return simulate_upgrade(snapshot, steps, choice(), options(**{"with_fixes": False, **fields}))
 
 

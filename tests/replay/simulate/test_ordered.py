@@ -12,7 +12,7 @@ import pytest
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.base.record import replace
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.ecosystem.pod_replacement import GUARDS_ANNOTATION, REPLACEMENTS, Guard
 from kschedx.replay.simulate.controllers.ordered import max_pods_to_add
 from kschedx.replay.simulate.named_pods import derive_operator_workloads
@@ -362,7 +362,7 @@ def test_strimzi_resizes_in_place_where_the_node_has_room():
 
 def test_every_order_of_the_replicas_begins_once():
     snapshot = cluster(BIG, cloudnative_pg("x", "1", *THREE, "n1"))
-    new = with_restart_annotation(*derive_operator_workloads(snapshot))
+    new = with_restart(*derive_operator_workloads(snapshot))
     runs = [
         rolled(snapshot, new, choices=each) for each in rolled(snapshot, new).choices.alternatives()
     ]

@@ -5,7 +5,7 @@ from typing import Any
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.base import work
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.simulate.orders import Choices, explore
@@ -26,7 +26,7 @@ HUNGRY = pod("hungry", "3")
 
 
 def _report(snapshot: Snapshot, order: str = "both") -> RolloutReport:
-    steps = [with_restart_annotation(workload(snapshot, "web"))]
+    steps = [with_restart(workload(snapshot, "web"))]
     return simulate_upgrade(snapshot, steps, choice(), options(with_fixes=False, event_order=order))
 
 

@@ -11,7 +11,7 @@ from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.world import SchedulingPolicy
@@ -91,7 +91,7 @@ def test_rollback_does_not_resolve_the_deadlock() -> None:
     snapshot = cluster(*FULL, HUNGRY)
     old = workload(snapshot, "web")
 
-    rollout = rolled(snapshot, with_restart_annotation(old), old)
+    rollout = rolled(snapshot, with_restart(old), old)
 
     assert places(rollout)["web-1"] == ""
 
@@ -216,7 +216,7 @@ def test_under_hold_two_sets_upgraded_together_may_swap_places(
         stateful_set("db", "3", "n2"),
         stateful_set("web", "4", "n1"),
     )
-    also = (with_restart_annotation(workload(snapshot, "db")),)
+    also = (with_restart(workload(snapshot, "db")),)
 
     assert places(rolled(snapshot, policy=policy, other_workloads=also)) == end
 
@@ -300,7 +300,7 @@ def test_reservation_ends_when_the_replacement_is_assumed() -> None:
 def test_reservation_stays_if_the_set_is_scaled_down_meanwhile() -> None:
     snapshot = cluster(*FULL, HUNGRY)
     # Updated and smaller at once: web-1 is of the old revision when it goes, and never comes back.
-    smaller = with_replicas(with_restart_annotation(workload(snapshot, "web")), 1)
+    smaller = with_replicas(with_restart(workload(snapshot, "web")), 1)
 
     rollout = rolled(snapshot, smaller, policy=RESERVE)
 

@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.changes.scenarios.rollout.change import with_replicas
 from kschedx.changes.scenarios.rollout.description import describe
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.replay.simulate.controllers.controller import MissedDeadline
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from tests.replay.simulate.clusters import cluster, deployment, node, rolled, stateful_set, workload
@@ -42,7 +42,7 @@ def test_max_int32_or_a_paused_deployment_has_no_deadline() -> None:
 
 def test_scaling_up_after_a_complete_rollout_has_no_deadline() -> None:
     snapshot = cluster(*FULL, deployment("web", "2", "n1", "n2", workload_spec=_surging(60)))
-    item = with_restart_annotation(workload(snapshot, "web"))
+    item = with_restart(workload(snapshot, "web"))
 
     rollout = rolled(snapshot, item, with_replicas(item, 5))
 

@@ -5,7 +5,7 @@ from typing import Any
 from kschedx.answers.question.setup import Setup, set_up
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.schedulers.volcano.configuration import parse_text
 from kschedx.replay.schedulers.volcano.scheduler import VolcanoScheduler
@@ -51,7 +51,7 @@ def gang(name: str, cpu: str) -> list[Raw]:
 def report(*parts: Any, setup: Setup | None = None) -> RolloutReport:
     """The rollout of "web"."""
     snapshot = cluster(QUEUE, *parts)
-    change = [with_restart_annotation(workload(snapshot, "web"))]
+    change = [with_restart(workload(snapshot, "web"))]
     return simulate_upgrade(snapshot, change, setup or set_up(), options())
 
 

@@ -7,7 +7,7 @@ import pytest
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.change import with_replicas
 from kschedx.model.api.workloads.statefulset import StatefulSet, StatefulSetOrdinals
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from tests.replay.simulate.clusters import (
@@ -102,7 +102,7 @@ def test_a_partition_counts_from_the_first_ordinal() -> None:
 
 def test_scale_down_precedes_the_update_and_starts_at_the_highest_ordinal() -> None:
     snapshot = _snapshot(3)
-    item = with_replicas(with_restart_annotation(workload(snapshot, "web")), 1)
+    item = with_replicas(with_restart(workload(snapshot, "web")), 1)
 
     assert _told(rolled(snapshot, item), "deleted") == ["deleted 2", "deleted 1", "deleted 0"]
 

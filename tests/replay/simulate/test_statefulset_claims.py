@@ -9,7 +9,7 @@ import pytest
 
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from tests.replay.simulate.clusters import Raw, cluster, node, pod, rolled, stateful_set, workload
@@ -144,7 +144,7 @@ def test_scale_down_deletes_claims_by_the_retention_policy(
 
 def test_a_rollout_keeps_claims() -> None:
     snapshot = three(DELETED, SET_OWNS)
-    rollout = rolled(snapshot, with_restart_annotation(workload(snapshot, "web")))
+    rollout = rolled(snapshot, with_restart(workload(snapshot, "web")))
 
     assert (rollout.complete, left(rollout)) == (True, ["0", "1", "2"])
 

@@ -26,7 +26,7 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCod
 from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import RESTARTED_AT, Workload
 from kschedx.model.cluster.startup.existing_names import NamingField
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
@@ -55,7 +55,7 @@ _RESTARTED_AT: Final = (
     *_TEMPLATE_PATH,
     "metadata",
     "annotations",
-    "kubectl.kubernetes.io/restartedAt",
+    RESTARTED_AT,
 )
 """The path of the annotation with which `kubectl rollout restart` starts a rollout."""
 Reassess = Callable[[Sequence[FieldCorrection], Sequence["ObjectPatch"], bool], ChangeResult]

@@ -67,7 +67,7 @@ from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.cluster.workloads.budgets import never_allows_eviction
 from kschedx.model.cluster.workloads.operators import operator_of_pod
 from kschedx.model.cluster.workloads.ownership import Owner, is_custom_workload
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.ecosystem.operator_budgets import UNSIMULATED_OPERATORS
 from kschedx.model.ecosystem.taints import NOT_READY
 from kschedx.model.snapshot.snapshot import key_of
@@ -281,7 +281,7 @@ class PodRemedies(Record):
             edit = RestartElsewhere(
                 workload.kind, key_of(workload), nodes_to_cordon=self.plan.nodes
             )
-            yield self._with_workload_edit(edit, with_restart_annotation(workload))
+            yield self._with_workload_edit(edit, with_restart(workload))
 
     def evict_unhealthy(self) -> Iterator[DrainEdits]:
         if self.blocked.block_reason is BlockReason.BUDGET and not self.blocked.pod.ready:

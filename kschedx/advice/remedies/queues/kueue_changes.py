@@ -19,7 +19,7 @@ from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
 from kschedx.model.api import kueue as api
 from kschedx.model.api.convert import convert
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.json_patch import Operation, apply_patch, as_document
+from kschedx.model.api.json_patch import Operation, apply_patch, as_document, with_facts_of
 from kschedx.model.api.kueue import ClusterQueue
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -92,7 +92,8 @@ def patch_change(code: str, message: str, item: Object, patch: Any, *notes: Row)
     kind = BY_TYPE[type(item)]
     if is_merge_patch:
         patch = {"spec": patch}
-        patched_item = convert(_apply_merge_patch(as_document(item), patch), type(item))
+        document = _apply_merge_patch(as_document(item), patch)
+        patched_item = with_facts_of(item, convert(document, type(item)))
     else:
         patched_item = apply_patch(item, patch)
     namespace_flags = ("-n", item.namespace) if kind.namespaced else ()

@@ -10,7 +10,7 @@ Upstream: kubectl pkg/cmd/{annotate,drain,label,patch,rollout,scale,set,taint} (
 
 from collections.abc import Callable, Mapping, Sequence
 from fnmatch import fnmatchcase
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
@@ -22,9 +22,12 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, PREFER_NO_SCHEDULE, Node
 from kschedx.model.api.quantity import is_quantity
 from kschedx.model.api.schema import Value
-from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Scalable, Workload
+from kschedx.model.api.workloads.workload import (
+    RESTARTED_AT,
+    Scalable,
+    Workload,
+)
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.apiserver.errors import Objection, RefusalSubject, RefusedError
@@ -35,6 +38,11 @@ from kschedx.replay.apiserver.merging.patches import (
     strategically_patched,
 )
 from kschedx.replay.apiserver.objects.documents import containers_in, pod_spec_in
+from kschedx.replay.apiserver.objects.rollout_intent import (
+    NO_INTENT,
+    RolloutIntent,
+    next_restart_time,
+)
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import schema_in
@@ -44,6 +52,7 @@ Edit = Callable[[Value, Object, Server], Any]
 
 It gets a copy of the object as such values, which it may change, the typed object, and the API
 server. It raises RefusedError if kubectl would fail, and UndecidedError if the input lacks a field.
+The verbs of `kubectl rollout` may return a `RolloutEdit` instead.
 """
 ParsedEdit = tuple[Edit, Sequence[str]]
 """A parsed command: its edit, and the arguments that name the objects to edit."""
@@ -52,6 +61,13 @@ _KINDS_WITH_REVISIONS: Final = ("DaemonSet", "Deployment", "StatefulSet")
 _TAINT_EFFECTS: Final = (NO_SCHEDULE, PREFER_NO_SCHEDULE, NO_EXECUTE)
 _PAUSABLE_KINDS: Final = ("Deployment",)
 _PATCH_TYPES: Final = ("strategic", "merge", "json")
+
+
+class RolloutEdit(NamedTuple):
+    """The new version of a workload as plain JSON values, and what the edit is meant to do."""
+
+    document: Any
+    intent: RolloutIntent = NO_INTENT
 
 
 def _merge_into(patch: Any, document: Value) -> Any:
@@ -391,17 +407,17 @@ def restart(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl rollout restart`."""
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        annotations = _require_rollout_support(item, call.verb).template.metadata.annotations
-        # kubectl writes the current time. Any value that differs from the old one has that effect.
-        return _with_restart_annotation(document, annotations.get(RESTART_ANNOTATION, "") + "true")
+        workload = _require_rollout_support(item, call.verb)
+        return _restarted(document, next_restart_time(workload.template))
 
     return edit, call.arguments
 
 
-def _with_restart_annotation(document: Value, value: str) -> Any:
+def _restarted(document: Value, time: str) -> RolloutEdit:
     """Return a workload with the restart annotation in its pod template, so that it rolls out."""
-    template = {"metadata": {"annotations": {RESTART_ANNOTATION: value}}}
-    return _merge_into({"spec": {"template": template}}, document)
+    template = {"metadata": {"annotations": {RESTARTED_AT: time}}}
+    restarted = _merge_into({"spec": {"template": template}}, document)
+    return RolloutEdit(restarted, RolloutIntent(is_restart=True))
 
 
 def pause(call: KubectlCall) -> ParsedEdit:
@@ -428,7 +444,8 @@ def undo(call: KubectlCall) -> ParsedEdit:
         previous = max(sorted(templates)[:-1], default=-1)  # -1 if there is no earlier revision
         number = requested or previous  # to kubectl, 0 means the previous revision
         # The input may lack all revisions, or have the wanted one without its pod spec.
-        if not templates or not value_at(templates.get(number, document), "spec"):
+        wanted = templates[number].values if number in templates else document
+        if not templates or not value_at(wanted, "spec"):
             raise UndecidedError(
                 f"the revisions of {ObjectName.of(item)} were not read",
                 DoubtCode.NOT_READ,
@@ -453,11 +470,11 @@ def undo(call: KubectlCall) -> ParsedEdit:
             )
         if number == max(templates):  # that is the current revision
             return document
-        looks_equal = not changed_fields(document["spec"]["template"], templates[number])
-        document["spec"]["template"] = templates[number]
+        looks_equal = templates[number].is_same_as(document["spec"]["template"])
+        document["spec"]["template"] = wanted
         if looks_equal:
             # Two revisions always differ, here in fields that were not read. So force a rollout.
-            return _with_restart_annotation(document, f"revision {number}")
-        return document
+            return _restarted(document, f"revision {number}")
+        return RolloutEdit(document, RolloutIntent(revision=templates[number].revision))
 
     return edit, call.arguments

@@ -37,7 +37,7 @@ from kschedx.model.cluster.workloads.ownership import (
     template_source_of,
     unread_owner,
 )
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.admission.defaults import apply_defaults, with_referenced_template
 from kschedx.model.snapshot.admission.field_owners import applying_tool
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
@@ -114,7 +114,7 @@ def _add_reloader_restarts(written: list[Target], sync: Sync) -> list[Target]:
             if target is None:
                 target = Target(item, item, ObjectName.of(item), place, SAME)
             if target.difference in (SAME, SCALED):
-                restarted = with_restart_annotation(item)
+                restarted = with_restart(item)
                 by_owner[target.owner] = replace(
                     target, item=restarted, difference=CHANGED, reloaded_for=write.name
                 )

@@ -46,7 +46,7 @@ from kschedx.model.cluster.mutations.new_pod import next_pod_of, replacement_of
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import ONE_PER_NODE, Owner
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.cluster.workloads.rollbacks import may_be_rolled_back
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS
@@ -125,7 +125,7 @@ def _check_next_rollout(
         item = item.with_replicas(target.replicas_during_dip)
     # The versions to roll out in turn: the written one if that is still to come, then a restart.
     versions: list[Rollable] = [item] if name in change.rollouts_to_come else []
-    versions.append(with_restart_annotation(item))
+    versions.append(with_restart(item))
 
     is_simulated = _needs_simulation(change, target, item)
     if is_simulated:
@@ -205,9 +205,7 @@ def _was_stuck(change: ChangeResult, target: Target) -> bool:
     """Return whether a rollout would get stuck without the change too."""
     if (old := as_rollable(target.before)) is None:
         return False
-    restart = Rollout(
-        change.control_plane, change.world.initial.snapshot, [with_restart_annotation(old)]
-    )
+    restart = Rollout(change.control_plane, change.world.initial.snapshot, [with_restart(old)])
     return not restart.simulate().succeeds
 
 
@@ -247,13 +245,13 @@ def _check_against_quotas(change: ChangeResult, target: Target) -> Iterator[Risk
     if item is None or old is None or not _may_exceed_quota(start.world, target, item):
         return
     # The annotation needs a value of its own, as the change may have restarted the workload too.
-    restarted = with_restart_annotation(item, "next")
+    restarted = with_restart(item, "next")
     rollout = Rollout(change.control_plane, start.snapshot, [restarted])
     run = rollout.simulate()
     refusal = run.world.refusal_of(target.owner) or _refused_claim(run.world, target)
     if run.succeeds or not isinstance(refusal, QuotaRefusal):
         return
-    without_change = Rollout(change.control_plane, change.before, [with_restart_annotation(old)])
+    without_change = Rollout(change.control_plane, change.before, [with_restart(old)])
     if not without_change.simulate().succeeds:
         return
     is_for_surge = item.needs_spare_capacity and refusal.resource != REPLICA_SETS

@@ -31,7 +31,7 @@ from kschedx.changes.verdicts.risk import (
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.replay.simulate.rollout import Rollout
 
 _HIDDEN_FIELD_CONDITION: Final = "if the manifest changes a field that the input lacks, such as env"
@@ -55,7 +55,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         # The proof is a quick test that saves the simulation of a harmless rollout.
         if item.paused or (proof.proves_completion(item) and proof.keeps_enough_ready(item)):
             continue
-        rollout = Rollout(change.control_plane, after, [with_restart_annotation(item)])
+        rollout = Rollout(change.control_plane, after, [with_restart(item)])
         assessment = assess_alone(rollout, change.detect).assessment
         issues: list[Issue] = []
         if assessment.risks:

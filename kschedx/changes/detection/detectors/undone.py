@@ -21,7 +21,7 @@ from kschedx.input.files.other_resources import ReplicaRange
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Workload
+from kschedx.model.api.workloads.workload import RESTARTED_AT, Workload
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.managed_by import managed_by
 from kschedx.model.cluster.workloads.operators import operator_of
@@ -164,8 +164,10 @@ def _spec(item: Object) -> object:
 
 def _only_restarts(write: Write) -> bool:
     """Return whether the write changes at most the annotation of `kubectl rollout restart`."""
+    new = write.after.typed_object
+    restart = new.template.metadata.facts.restart if isinstance(new, Workload) else ""
     return write.is_fully_compared and all(
-        change.path[-1] == RESTART_ANNOTATION for change in write.changes
+        change.path[-1] == RESTARTED_AT and change.new == restart for change in write.changes
     )
 
 

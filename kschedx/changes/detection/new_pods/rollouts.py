@@ -11,6 +11,7 @@ from functools import partial
 from typing import Final
 
 from kschedx.base.record import Record, replace
+from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, workloads_of
 from kschedx.changes.detection import suspects
@@ -40,7 +41,6 @@ from kschedx.changes.verdicts.risk import (
     attribute_to_object,
     certainty_verb,
 )
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION
 from kschedx.model.cluster.status.needs import NeedKind
 from kschedx.model.cluster.storage.attachments import single_node_volumes_of
 from kschedx.model.cluster.wording.references import ObjectName
@@ -110,8 +110,8 @@ class WrittenRollout(Record):
         target = self.target
         result = self.result
         rows = [*rollout_rows(result), *_detail_rows(result.described_rollout)]
-        # The annotation lists changed fields that scheduling ignores, such as env.
-        if fields := target.template.metadata.annotations.get(CHANGED_FIELDS_ANNOTATION):
+        # These are the changed fields that scheduling ignores, such as env.
+        if fields := join_names(target.template.metadata.facts.changed_fields):
             rows.append(Row(Label.NOTE, f"it rolls out only because its template changes {fields}"))
         origin = replace(
             self.origin(deadlock_clause(target.shown_name, result)),

@@ -13,18 +13,17 @@ from typing import Final
 
 from kschedx.base.errors import UsageError
 from kschedx.base.record import replace
+from kschedx.base.words import join_names
 from kschedx.model.api.pod import Container, Pod, PodTemplate
 from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import (
-    CHANGED_FIELDS_ANNOTATION,
-    RESTART_ANNOTATION,
     REVISION_LABEL,
     Scalable,
 )
 from kschedx.model.cluster.workloads.ownership import is_part_of_workload, pods_of
-from kschedx.model.cluster.workloads.revisions import revisions_of, with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import revisions_of, with_restart
 from kschedx.model.cluster.workloads.rollbacks import restored_revision
 from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
@@ -59,7 +58,7 @@ def rollables(snapshot: Snapshot, namespace: str | None = None) -> list[Rollable
 
 def default_change(item: Rollable, snapshot: Snapshot) -> Rollable:
     """Return what to simulate without a requested change: the current rollout, or a restart."""
-    return item if is_under_way(item, snapshot) else with_restart_annotation(item)
+    return item if is_under_way(item, snapshot) else with_restart(item)
 
 
 def is_under_way(item: Rollable, snapshot: Snapshot) -> bool:
@@ -214,8 +213,7 @@ def at_most_restarts(old: Rollable, new: Rollable) -> bool:
 
 
 def _adds_restart(old: PodTemplate, new: PodTemplate) -> bool:
-    was_restarted = old.metadata.annotations.get(RESTART_ANNOTATION)
-    return bool(new.metadata.annotations.get(RESTART_ANNOTATION)) and not was_restarted
+    return bool(new.metadata.facts.restart) and not old.metadata.facts.restart
 
 
 def differences(old: Rollable, new: Rollable) -> tuple[str, ...]:
@@ -277,11 +275,10 @@ def _container_differences(old: Container, new: Container, *, omit_name: bool) -
 
 def _template_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
     """Yield at most one phrase on a restart, or on changes other than images and requests."""
-    new_annotations = new.metadata.annotations
     spec_with_old_containers = replace(new.spec, containers=old.spec.containers)
     if _adds_restart(old, new):
         yield "restarted with the same template"
-    elif field_names := new_annotations.get(CHANGED_FIELDS_ANNOTATION):
+    elif field_names := join_names(new.metadata.facts.changed_fields):
         # kschedx drops fields that scheduling ignores, such as `env`, and only notes their names.
         yield f"{field_names} changed"
     elif (

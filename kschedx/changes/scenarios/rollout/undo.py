@@ -48,7 +48,9 @@ def simulate_undo(run: SimulatedRollout, old: Rollable) -> Undo | None:
     if restored.templates != old.templates:
         return None  # the old templates cannot be put back into this version
     # kschedx keeps some fields of a template in annotations, so those are restored too.
-    metadata = replace(latest.metadata, annotations=old.metadata.annotations)
+    metadata = replace(
+        latest.metadata, annotations=old.metadata.annotations, facts=old.metadata.facts
+    )
     versions = (*rollout.versions, replace(restored, metadata=metadata))
     rolled_back = replace(rollout, versions=versions).simulate(run.choices.repeat())
 

@@ -315,6 +315,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         metadata = ObjectMeta(
             labels={k: v for k, v in template.metadata.labels.items() if k not in added},
             annotations={k: v for k, v in template.metadata.annotations.items() if k not in added},
+            facts=template.metadata.facts,
         )
         affinity = template.spec.affinity or Affinity()
         terms = affinity.pod_anti_affinity or PodAffinity()

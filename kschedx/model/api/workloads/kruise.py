@@ -24,11 +24,6 @@ IN_PLACE_ONLY: Final = "InPlaceOnly"
 IN_PLACE: Final = (IN_PLACE_IF_POSSIBLE, IN_PLACE_ONLY)
 IN_PLACE_FIELDS: Final = frozenset({"annotations", "image", "labels"})
 """The fields of a pod template that can change in place."""
-UNSEEN_CHANGE_ANNOTATION: Final = "kschedx.io/unseen-change"
-"""The annotation with which kschedx marks a template change that cannot be made in place.
-
-It is needed because the changed field may be one that kschedx does not keep, such as `env`.
-"""
 
 
 def with_images_of(spec: PodSpec, other: PodSpec) -> PodSpec:
@@ -43,9 +38,7 @@ def can_update_in_place(old: PodTemplate, new: PodTemplate) -> bool:
 
     The templates may differ only in labels, annotations and the images of `containers`.
     """
-    if old.metadata.annotations.get(UNSEEN_CHANGE_ANNOTATION) != new.metadata.annotations.get(
-        UNSEEN_CHANGE_ANNOTATION
-    ):
+    if old.metadata.facts.has_unseen_change != new.metadata.facts.has_unseen_change:
         return False
     return with_images_of(old.spec, new.spec) == new.spec
 

@@ -17,7 +17,14 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any, ClassVar, Final, NamedTuple, Self, TypeVar
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import Condition, LabelSelector, Object, OwnerReference, Struct
+from kschedx.model.api.meta import (
+    Condition,
+    LabelSelector,
+    Object,
+    OwnerReference,
+    Struct,
+    with_facts,
+)
 from kschedx.model.api.numbers import Int64
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import Release
@@ -35,16 +42,8 @@ TEMPLATE_HASH_LABEL: Final = "pod-template-hash"
 """The label that names the ReplicaSet of a Deployment's pod."""
 ROLLOUT_HASH_LABEL: Final = "rollouts-pod-template-hash"
 """The label that names the ReplicaSet of an Argo Rollout's pod."""
-RESTART_ANNOTATION: Final = "kschedx.io/touched"
-"""The pod template annotation that is set to start a rollout. It has no effect on scheduling."""
-INVALID_POD_ANNOTATION: Final = "kschedx.io/invalid-pod"
-"""Annotation of a pod template that says why the API server refuses its pods."""
-CHANGED_FIELDS_ANNOTATION: Final = "kschedx.io/changed-fields"
-"""Annotation that lists the changed fields of a pod template.
-
-kschedx drops fields that scheduling ignores, such as `env`. If only those change, this annotation
-still makes the new template differ from the old one.
-"""
+RESTARTED_AT: Final = "kubectl.kubernetes.io/restartedAt"
+"""The annotation of a pod template that `kubectl rollout restart` sets."""
 
 
 class RunCounts(NamedTuple):
@@ -79,6 +78,9 @@ class PodOwner(Object, frozen=True, kw_only=True):
 
     def with_template(self, template: PodTemplate) -> Self:
         raise NotImplementedError
+
+    def with_template_facts(self, **changes: Any) -> Self:
+        return self.with_template(with_facts(self.template, **changes))
 
     def with_template_annotation(self, key: str, value: str) -> Self:
         metadata = self.template.metadata

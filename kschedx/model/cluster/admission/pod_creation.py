@@ -15,6 +15,7 @@ from typing import Final, Self
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
+from kschedx.model.api.additions import Addition
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
@@ -30,7 +31,6 @@ from kschedx.model.api.quantity import (
 )
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.api.workloads.replicaset import ReplicaSet
-from kschedx.model.api.workloads.workload import INVALID_POD_ANNOTATION
 from kschedx.model.cluster.admission.critical_pods import lacks_quota_for_system_class
 from kschedx.model.cluster.admission.named_objects import (
     KINDS_BY_REFUSAL_CODE,
@@ -38,7 +38,7 @@ from kschedx.model.cluster.admission.named_objects import (
     names_by_refusal_code,
 )
 from kschedx.model.cluster.admission.pod_level_resources import pod_level_problems
-from kschedx.model.cluster.mutations.addition import Addition, additions_of, is_injected
+from kschedx.model.cluster.mutations.addition import additions_of, is_injected
 from kschedx.model.cluster.mutations.injection import container_with_net_admin
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.scheduling.accounting import (
@@ -178,7 +178,7 @@ def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterato
     workload or revision whose template the pod has, or the manifest of a bare pod.
     """
     yield from namespace_deletion_refusals(admission.snapshot, pod.namespace)
-    if invalid := pod.metadata.annotations.get(INVALID_POD_ANNOTATION):
+    if invalid := pod.metadata.facts.pod_refusal:
         yield CreationRefusal("pod-invalid", invalid, object_or_resource="invalid")
     yield from _missing_object_refusals(pod, source, admission.snapshot)
     yield from _priority_refusals(pod, admission)

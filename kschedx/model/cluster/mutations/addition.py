@@ -1,89 +1,24 @@
-"""Records what mutating admission has added to a simulated pod, and describes that for users.
+"""Reads what mutating admission has added to a simulated pod, and describes that for users.
 
 An `Addition` is one such change, for example an injected sidecar, together with the evidence from
-which kschedx predicts it. A simulated pod carries its additions in an annotation, so that an answer
+which kschedx predicts it. A simulated pod carries its additions in its facts, so that an answer
 can say "new pods get istio-proxy with 500m cpu, from Istio".
 """
 
-import enum
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.model.api.meta import Struct
-from kschedx.model.api.pod import Container, Pod, ResourceRequirements
+from kschedx.model.api.additions import Addition, AdditionSource
+from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.workloads.template_differences import placement_rules
-from kschedx.model.snapshot.snapshot import decode_annotation
-
-ADDITIONS_ANNOTATION: Final = "kschedx.io/additions"
-"""The annotation in which a simulated pod carries its additions, as JSON."""
-
-
-class AdditionSource(enum.Enum):
-    """The evidence for an addition."""
-
-    POD = "pod"
-    """The workload's own newest pod has the addition."""
-    DRY_RUN = "dry-run"
-    """The API server has returned a pod with the addition in a dry run."""
-    VPA = "vpa"
-    """A VerticalPodAutoscaler sets the amounts."""
-    REFUSAL = "refusal"
-    """A quota's refusal of the workload's pods names the amount."""
-    NAMESPACE = "namespace"
-    """An annotation of the namespace asks for the addition, as OpenShift's node selector does."""
-    NEIGHBOUR = "neighbour"
-    """The pods of another, similar workload have the addition."""
-    INJECTOR = "injector"
-    """The table of well-known injectors, such as Istio, has the container."""
-    VPA_MINIMUM = "vpa-minimum"
-    """A VerticalPodAutoscaler has no recommendation yet, and will not go below `minAllowed`."""
-    UNKNOWN = "unknown"
-    """Nothing shows what admission does. The addition only carries an assumption for the user."""
-
-
-_ASSUMED_SOURCES: Final = (
-    AdditionSource.NEIGHBOUR,
-    AdditionSource.INJECTOR,
-    AdditionSource.VPA_MINIMUM,
-    AdditionSource.UNKNOWN,
-)
-"""The sources that are not certain, so that answers state their additions as assumptions."""
-
-
-class Addition(Struct, frozen=True):
-    """An injected container, the changed resources of a container, or a placement rule."""
-
-    source: AdditionSource
-    name: str
-    """The name of the source, such as that of a pod or an injector, or "Deployment web".
-
-    For the source `UNKNOWN`, it is the whole assumption as a clause.
-    """
-    container: str = ""
-    """The name of the injected or changed container; empty if the addition is about none."""
-    written: ResourceRequirements | None = None
-    """The container's resources without the change; None if the container is injected."""
-    rule: str = ""
-    """The added placement rule in words, such as "nodeSelector for disk"; else empty."""
-
-    @property
-    def is_assumed(self) -> bool:
-        return self.source in _ASSUMED_SOURCES
-
-    @property
-    def is_injected(self) -> bool:
-        return bool(self.container) and self.written is None
 
 
 def additions_of(pod: Pod) -> tuple[Addition, ...]:
     """Return what admission has added to a simulated pod. A pod of the cluster has no such list."""
-    if ADDITIONS_ANNOTATION not in pod.metadata.annotations:
-        return ()
-    return decode_annotation(pod, ADDITIONS_ANNOTATION, tuple[Addition, ...]) or ()
+    return pod.metadata.facts.additions
 
 
 def without_additions(pod: Pod, additions: Sequence[Addition]) -> Pod:

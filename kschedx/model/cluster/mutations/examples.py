@@ -40,7 +40,6 @@ from kschedx.model.cluster.mutations.example import Example, example_workload_of
 from kschedx.model.cluster.mutations.mutation import POD_RULE_LISTS, Mutation, containers_of
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, Injector, is_unlisted_switch
-from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot
 
 Marks = frozenset[tuple[str, str]]
@@ -110,7 +109,7 @@ class Examples:
 
         Return "" if there is no such doubt. The parameters are those of `for_pod`.
         """
-        if REAL_POD_ANNOTATION in pod.metadata.annotations:
+        if pod.metadata.facts.real_pod is not None:
             return ""  # a server-side dry run has shown the real pod
         local_examples = self._local_examples(pod, workload)
         has_no_pods = not (local_examples or (workload and self.has_pods(workload)))

@@ -10,11 +10,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kschedx.base.record import Record, replace
+from kschedx.model.api.additions import AdditionSource
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate, ResourceRequirements
 from kschedx.model.api.quantity import is_quantity, to_nano
-from kschedx.model.cluster.mutations.addition import AdditionSource, additions_of
+from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.example import Example
 from kschedx.model.cluster.mutations.examples import Examples, examples_in
 from kschedx.model.cluster.mutations.mutation import (

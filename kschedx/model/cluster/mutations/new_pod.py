@@ -6,7 +6,7 @@ VerticalPodAutoscaler, a server-side dry run, the workload's newest pod, a simil
 namespace, other namespaces that the same webhooks select, and the table of well-known injectors.
 
 An existing pod that serves as evidence is an `Example`. Each predicted change is recorded on the
-new pod as an `Addition`, which `additions_of` returns. `REAL_POD_ANNOTATION` marks a pod for which
+new pod as an `Addition`, which `additions_of` returns. The fact `real_pod` marks a pod for which
 a server-side dry run has shown what admission does.
 """
 
@@ -16,8 +16,9 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, join_names
+from kschedx.model.api.additions import Addition, AdditionSource
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.meta import Object, OwnerReference
+from kschedx.model.api.meta import Object, OwnerReference, with_facts
 from kschedx.model.api.node import TAINT_PREFIX
 from kschedx.model.api.pod import Container, Pod, PodTemplate
 from kschedx.model.api.pod_fields import RuleKind
@@ -25,12 +26,7 @@ from kschedx.model.api.quantity import CPU, MEMORY, format_exact, is_quantity, s
 from kschedx.model.api.release import Release
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.mutations.addition import (
-    ADDITIONS_ANNOTATION,
-    Addition,
-    AdditionSource,
-    additions_of,
-)
+from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.example import Example, example_workload_of, template_made_from
 from kschedx.model.cluster.mutations.examples import Examples, examples_in, mutators_of
 from kschedx.model.cluster.mutations.injection import SourcedMutation, changed_injections
@@ -56,9 +52,8 @@ from kschedx.model.ecosystem.injectors import LIMITS, REQUESTS
 from kschedx.model.ecosystem.node_selectors import OPENSHIFT_SELECTOR
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.defaults import pod_defaults
-from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
 from kschedx.model.snapshot.events import FAILED_CREATE
-from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
 SideAmounts = Mapping[tuple[str, str], int]
 """Amounts of cpu and memory, by "requests" or "limits" and by resource."""
@@ -76,12 +71,11 @@ def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
     if autoscaler := autoscaler_of(workload, admission.snapshot):
         stored, changes = with_recommendation(stored, autoscaler, admission, additions)
         additions += changes
-    elif workload is not None and REAL_POD_ANNOTATION not in pod.metadata.annotations:
+    elif workload is not None and pod.metadata.facts.real_pod is None:
         stored, changes = _with_refused_amounts(stored, workload, admission)
         additions += changes
     # A copy of an earlier simulated pod may have an outdated list, which is overwritten.
-    if additions or ADDITIONS_ANNOTATION in stored.metadata.annotations:
-        stored = with_annotation(stored, ADDITIONS_ANNOTATION, tuple(additions))
+    stored = with_facts(stored, additions=tuple(additions))
     return replace(stored, metadata=replace(stored.metadata, uid=uid))
 
 
@@ -124,9 +118,10 @@ def replacement_of(pod: Pod, snapshot: Snapshot) -> Pod:
 
 
 def recreated_pod(pod: Pod, snapshot: Snapshot) -> Pod:
-    """Return the `replacement_of` a pod with the old pod's uid and metadata, except annotations."""
+    """Return the `replacement_of` a pod with the old pod's uid, labels and times."""
     new = replacement_of(pod, snapshot)
-    return replace(new, metadata=replace(pod.metadata, annotations=new.metadata.annotations))
+    metadata = replace(pod.metadata, annotations=new.metadata.annotations, facts=new.metadata.facts)
+    return replace(new, metadata=metadata)
 
 
 def assumption_on_webhooks(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
@@ -135,7 +130,7 @@ def assumption_on_webhooks(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
     Yield nothing if none sees the pod, or if a dry run has shown what they do.
     """
     names = sorted({name for name, _ in mutators_of(pod, snapshot)})
-    if names and REAL_POD_ANNOTATION not in pod.metadata.annotations:
+    if names and pod.metadata.facts.real_pod is None:
         other = " other" if additions_of(pod) else ""
         yield f"new pods get no{other} change from {join_names(names)}"
 

@@ -15,6 +15,7 @@ from itertools import product
 from typing import Final
 
 from kschedx.base.caching import cached_for_last
+from kschedx.model.api.additions import Addition, AdditionSource
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.policy import LimitRangeItem
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact, scheduler_amount
@@ -26,7 +27,6 @@ from kschedx.model.api.vertical_autoscaler import (
     VpaUpdates,
 )
 from kschedx.model.api.webhooks import MutatingWebhookConfiguration
-from kschedx.model.cluster.mutations.addition import Addition, AdditionSource
 from kschedx.model.cluster.mutations.example import example_workload_of
 from kschedx.model.cluster.mutations.examples import examples_in
 from kschedx.model.cluster.mutations.mutation import with_amount

@@ -269,6 +269,7 @@ def _new_daemon_pod(daemon_set: DaemonSet, node: Node, sibling: Pod | None) -> P
         labels={**sibling_labels, **template.metadata.labels},
         annotations=template.metadata.annotations,
         owner_references=(owner,),
+        facts=template.metadata.facts,
     )
     priority = sibling.spec.priority if sibling is not None else None
     spec = replace(template.spec, node_name=node.name, priority=priority)

@@ -23,7 +23,6 @@ from kschedx.model.cluster.workloads.ownership import pods_of, template_of, temp
 from kschedx.model.cluster.workloads.rollbacks import rolled_back_to
 from kschedx.model.ecosystem.repository_tools import BUILT_IMAGE_PREFIXES
 from kschedx.model.snapshot.admission.start_settings import StartSettings, start_settings_of
-from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -83,10 +82,10 @@ class PodStart(Record, dict=True):
             return False
         if self.cluster.invented_node_count:  # the made-up cluster of `check --no-cluster`
             return True
-        if self.source.metadata.annotations.get(DRAFT_ANNOTATION):
+        if self.source.metadata.facts.is_draft:
             return True
         templates = templates_of(self.source)
-        return any(template.metadata.annotations.get(DRAFT_ANNOTATION) for template in templates)
+        return any(template.metadata.facts.is_draft for template in templates)
 
     def _is_disproved(self, obstacle: StartObstacle) -> bool:
         """Return whether a pod of the real cluster is Ready although it has the same obstacle.

@@ -29,8 +29,6 @@ from kschedx.model.cluster.storage.claims import bound_volumes
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
 
-UNKNOWN_DRIVER: Final = "kschedx.io/unknown-driver"
-"""The annotation of a simulated volume whose provisioner may or may not be a CSI driver."""
 ATTACHMENT_KINDS: Final = (PersistentVolumeClaim, PersistentVolume, CSIDriver, VolumeAttachment)
 """The kinds that `find_attachments` reads."""
 
@@ -62,7 +60,7 @@ def single_node_volumes_of(pod: Pod, snapshot: Snapshot) -> Iterator[SingleNodeV
         # A CSI driver without a CSIDriver object attaches its volumes. That settles the question
         # only if CSIDriver objects were read, and the provisioner is known to be a CSI driver.
         default_applies = (
-            snapshot.was_read(CSIDriver) and UNKNOWN_DRIVER not in volume.metadata.annotations
+            snapshot.was_read(CSIDriver) and not volume.metadata.facts.has_unknown_driver
         )
         uncertain_driver = "" if driver_object or default_applies else driver
         yield SingleNodeVolume(volume.name, claim, uncertain_driver)

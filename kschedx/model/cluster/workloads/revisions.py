@@ -28,7 +28,6 @@ from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.revision import ControllerRevision, Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import (
-    RESTART_ANNOTATION,
     REVISION_LABEL,
     TEMPLATE_HASH_LABEL,
     Workload,
@@ -324,11 +323,9 @@ def without_hash(template: PodTemplate) -> PodTemplate:
     return replace(template, metadata=replace(metadata, labels=labels))
 
 
-def with_restart_annotation(item: Rollable, value: str = "true") -> Rollable:
-    """Return the workload with a template annotation that triggers a rollout and nothing else."""
+def with_restart(item: Rollable, word: str = "true") -> Rollable:
+    """Return the workload with templates that trigger a rollout, and change nothing else.
 
-    def annotate(template: PodTemplate) -> PodTemplate:
-        annotations = {**template.metadata.annotations, RESTART_ANNOTATION: value}
-        return replace(template, metadata=replace(template.metadata, annotations=annotations))
-
-    return item.with_each_template(annotate)
+    A workload that is restarted already needs another `word` to roll out again.
+    """
+    return item.with_each_template(lambda template: with_facts(template, restart=word))

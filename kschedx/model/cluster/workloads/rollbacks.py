@@ -3,14 +3,15 @@
 After `kubectl rollout undo`, or a revert in git, a controller takes the old revision back, with
 those of its pods that still run. That is how a rollback ends a deadlock. kschedx's typed templates
 lack fields such as `env`, so two revisions may look the same. A restored template therefore names
-its revision in an annotation, by which the simulated controllers find it.
+its revision in a fact, by which the simulated controllers find it.
 """
 
-from typing import Final, TypeVar
+from functools import partial
+from typing import TypeVar
 
 from kschedx.base.caching import cached_for_last
-from kschedx.base.record import replace
 from kschedx.model.api.change import fingerprint
+from kschedx.model.api.facts import RestoredRevision
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod import PodTemplate
@@ -18,12 +19,11 @@ from kschedx.model.api.quantity import canonical_quantity, to_nano
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Workload
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.revisions import is_of_revision, revisions_of
 from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.admission.unread_fields import (
-    RESTORED_ANNOTATION,
     UNREAD_FIELD_ANNOTATIONS,
     with_saved_unread_fields,
     with_start_in_template,
@@ -38,42 +38,21 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of, without_annotation
 
 W = TypeVar("W", bound=Rollable)
 
-POSSIBLE_REVISION_ANNOTATION: Final = "kschedx.io/possible-revision"
-"""The annotation of a written workload that names a revision whose template it may have.
-
-It is set if the two are equal as far as the input shows, but the input lacks some fields.
-"""
-
 
 def rolled_back_to(workload: W, revision: Revision, snapshot: Snapshot) -> W:
     """Return the workload with the whole pod template of one of its revisions in `snapshot`."""
     # What is known of the newer template must not stand in for what is unknown of the older one.
-    restored = without_annotations(
-        workload.with_templates_in(revision),
-        (*UNREAD_FIELD_ANNOTATIONS, POSSIBLE_REVISION_ANNOTATION),
-    )
-    restored = with_facts(restored, template=None)
+    restored = without_annotations(workload.with_templates_in(revision), UNREAD_FIELD_ANNOTATIONS)
+    restored = with_facts(restored, template=None, possible_revision="")
     restored = with_unread_fields_of(restored, revision, snapshot)
     restored = with_start_in_template(restored, snapshot, is_draft=False)
-    mark = f"{revision.name}/{_fingerprint_of(restored)}"
-
-    def with_mark(template: PodTemplate) -> PodTemplate:
-        annotations = {**template.metadata.annotations, RESTORED_ANNOTATION: mark}
-        return replace(template, metadata=replace(template.metadata, annotations=annotations))
-
-    return restored.with_each_template(with_mark)
+    mark = RestoredRevision(revision.name, _fingerprint_of(restored))
+    return restored.with_each_template(partial(with_facts, restored_revision=mark))
 
 
 def without_revision_mark(workload: W) -> W:
-    """Return the workload without the annotation by which `rolled_back_to` names a revision."""
-
-    def without_mark(template: PodTemplate) -> PodTemplate:
-        annotations = dict(template.metadata.annotations)
-        if annotations.pop(RESTORED_ANNOTATION, None) is None:
-            return template
-        return replace(template, metadata=replace(template.metadata, annotations=annotations))
-
-    return workload.with_each_template(without_mark)
+    """Return the workload without the fact by which `rolled_back_to` names a revision."""
+    return workload.with_each_template(partial(with_facts, restored_revision=None))
 
 
 def restored_revision(workload: Workload) -> str:
@@ -81,9 +60,8 @@ def restored_revision(workload: Workload) -> str:
 
     It is also empty if the template was edited afterwards.
     """
-    mark = workload.template.metadata.annotations.get(RESTORED_ANNOTATION, "")
-    name, _, when_restored = mark.partition("/")
-    return name if name and when_restored == _fingerprint_of(workload) else ""
+    mark = workload.template.metadata.facts.restored_revision
+    return mark.name if mark and mark.fingerprint == _fingerprint_of(workload) else ""
 
 
 @cached_for_last
@@ -116,14 +94,13 @@ def returns_to_running_revision(item: Object, snapshot: Snapshot) -> bool:
 
 def may_be_rolled_back(workload: Workload) -> bool:
     """Return whether a written workload has the template of an earlier revision, or may have."""
-    is_possible = POSSIBLE_REVISION_ANNOTATION in workload.metadata.annotations
-    return is_possible or bool(restored_revision(workload))
+    return bool(workload.metadata.facts.possible_revision or restored_revision(workload))
 
 
 def has_saved_fields_of(workload: Rollable, revision: Revision, snapshot: Snapshot) -> bool:
     """Return whether the workload's templates equal a revision's in all that a snapshot saves."""
     earlier = workload.with_templates_in(revision)
-    is_restarted = RESTART_ANNOTATION in workload.template.metadata.annotations
+    is_restarted = bool(workload.template.metadata.facts.restart)
     # Most revisions differ in an image, which is much faster to compare than all fields.
     if is_restarted or _images(workload) != _images(earlier):
         return False

@@ -13,9 +13,10 @@ from typing import Any, Final, Self
 
 from kschedx.base.record import Record, cached_property, field
 from kschedx.model.api.convert import convert
+from kschedx.model.api.facts import ObjectFacts
 from kschedx.model.api.field_paths import Path, field_at, with_field
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.pod_fields import Trait, fields_without
 from kschedx.model.api.saved_facts import TemplateFieldChange
@@ -188,7 +189,10 @@ class TemplateChange(Record, dict=True):
             return self.workload
         values = self.values_without(parts)
         template = without_hash(convert(values, PodTemplate))
-        item = self.workload.with_template(template)
+        facts = self.workload.template.metadata.facts.of_revision
+        # Without all fields, only the facts show that the rest of the template has changed too.
+        facts = ObjectFacts(restart=facts.restart) if self.has_all_fields else facts
+        item = self.workload.with_template(with_facts(template, facts))
         if self.has_all_fields:
             return with_unread_fields(item, {"spec": {"template": values}})
         unread = {ACCOUNT_ANNOTATION: field_at(values, ("spec", _ACCOUNT_FIELDS[0]))}

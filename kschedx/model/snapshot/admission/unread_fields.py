@@ -17,7 +17,8 @@ from typing import Any, Final, TypeVar
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, printable
 from kschedx.model.api.core import ServiceAccount
-from kschedx.model.api.meta import Object
+from kschedx.model.api.facts import UnknownFields
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import read_generated_table
@@ -51,14 +52,8 @@ from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, with_an
 
 T = TypeVar("T", bound=Object)
 W = TypeVar("W", bound=PodOwner)
-DRAFT_ANNOTATION: Final = "kschedx.io/draft"
-"""Marks a template whose image and references a CI pipeline may still fill in."""
 ACCOUNT_ANNOTATION: Final = "kschedx.io/service-account"
 """The annotation with the ServiceAccount that the template of a manifest names."""
-REAL_POD_ANNOTATION: Final = "kschedx.io/real-pod"
-"""Marks a template for which a server-side dry run has returned the actual pod."""
-RESTORED_ANNOTATION: Final = "kschedx.io/restored-revision"
-"""Marks a template that a rollback has restored, and names its revision."""
 UNREAD_FIELD_ANNOTATIONS: Final = (
     TRAITS_ANNOTATION,
     ACCOUNT_ANNOTATION,
@@ -67,18 +62,11 @@ UNREAD_FIELD_ANNOTATIONS: Final = (
 )
 """The annotations in which an object keeps its unread fields."""
 ADDED_TEMPLATE_ANNOTATIONS: Final = (
-    RESTORED_ANNOTATION,
     START_ANNOTATION,
     REQUIRES_ANNOTATION,
     ACCOUNT_ANNOTATION,
-    DRAFT_ANNOTATION,
-    REAL_POD_ANNOTATION,
 )
 """The annotations that kschedx adds to the pod template of a simulated write."""
-_UNKNOWN_PATHS_ANNOTATION: Final = "kschedx.io/unknown-fields"
-"""The annotation that names the unknown fields of a manifest. It is not saved."""
-_UNKNOWN_HASH_ANNOTATION: Final = "kschedx.io/unknown-values"
-"""The annotation with a hash of the unknown fields, so that a change of their values shows."""
 
 
 def service_account_in(item: Object, whole: Any) -> str | None:
@@ -139,7 +127,7 @@ def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
     """Copy what a workload's pods need to start into annotations of its pod template.
 
     That way, each revision has its own start settings, requirements and ServiceAccount. With
-    `is_draft`, the template is also marked with `DRAFT_ANNOTATION`. A workload that does not make
+    `is_draft`, the template is also marked as a draft. A workload that does not make
     all its pods from one template is returned unchanged.
     """
     # Only an operator's workload has `direct_pod_owners` (its StatefulSets, say) or `named_pods`.
@@ -151,18 +139,20 @@ def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
         START_ANNOTATION: start_settings_of(item, cluster),
         REQUIRES_ANNOTATION: requirements_of(item, cluster),
         ACCOUNT_ANNOTATION: service_account_of(item, cluster),
-        DRAFT_ANNOTATION: "true" if is_draft else None,
     }
     # `with_annotation` takes an Object, and a template is not one.
     holder = Object(metadata=item.template.metadata)
     for key, value in annotations.items():
         if value is not None:
             holder = with_annotation(holder, key, value)
+    if is_draft:
+        holder = with_facts(holder, is_draft=True)
     return item.with_template(replace(item.template, metadata=holder.metadata))
 
 
 def without_added_annotations(template: PodTemplate) -> PodTemplate:
-    """Return a template as its author wrote it, without the annotations that kschedx has added."""
+    """Return a template with only what makes it a revision of its own, to compare or hash it."""
+    template = with_facts(template, template.metadata.facts.of_revision)
     annotations = template.metadata.annotations
     kept = {
         key: value for key, value in annotations.items() if key not in ADDED_TEMPLATE_ANNOTATIONS
@@ -321,15 +311,15 @@ def _unknown_fields(type_name: str, path: str, value: Any) -> Iterator[tuple[str
 
 
 def with_unknown_fields(item: T, whole: Any) -> T:
-    """Return an operator's resource with an annotation for the fields that no known CRD defines."""
+    """Return an operator's resource with a fact about the fields that no known CRD defines."""
     unknown = sorted(_unknown_fields(item.kind_name, "", whole), key=repr)
     if not unknown:
         return item
-    paths = join_few_names(sorted({path for path, _ in unknown}))
-    item = with_annotation(item, _UNKNOWN_HASH_ANNOTATION, str(hash(repr(unknown))))
-    return with_annotation(item, _UNKNOWN_PATHS_ANNOTATION, paths)
+    paths = tuple(sorted({path for path, _ in unknown}))
+    return with_facts(item, unknown_fields=UnknownFields(paths, hash(repr(unknown))))
 
 
 def unknown_fields_of(item: Object | None) -> str:
     """Return the paths that `with_unknown_fields` has found, for the user, or else ""."""
-    return printable(item.metadata.annotations.get(_UNKNOWN_PATHS_ANNOTATION, "")) if item else ""
+    unknown = item.metadata.facts.unknown_fields if item else None
+    return printable(join_few_names(unknown.paths)) if unknown else ""

@@ -16,6 +16,7 @@ from collections.abc import Collection, Iterator
 from typing import Final, Literal, TypeVar
 
 from kschedx.base.record import Record, replace
+from kschedx.model.api.additions import RealPod
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, Struct
@@ -25,18 +26,16 @@ from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.validation import InvalidField, ValidationFault
-from kschedx.model.api.workloads.workload import INVALID_POD_ANNOTATION, PodOwner, Workload
+from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.admission.replayed_refusals import (
     replay_reproduces_refusal,
     replayed_codes,
 )
-from kschedx.model.cluster.mutations.real_pod import RealPod
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.deploy_tools import KUBECTL, UNKNOWN_TOOL
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.field_owners import CLIENT_SIDE_MANAGER
-from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -359,13 +358,13 @@ def _describe_failure(reply: Reply) -> str:
 
 
 def with_real_pod(item: W, result: DryRunResult) -> W:
-    """Return the workload with the result of its pod's dry run in an annotation of its template.
+    """Return the workload with the result of its pod's dry run in the facts of its template.
 
     The simulation then refuses the workload's new pods, or changes them, as the real server did.
     """
     if result.pod_refusal:
-        return item.with_template_annotation(INVALID_POD_ANNOTATION, result.pod_refusal)
+        return item.with_template_facts(pod_refusal=result.pod_refusal)
     if result.pod is None:
         return item
     real = RealPod(PodTemplate(spec=item.template.spec), result.pod)
-    return item.with_template_annotation(REAL_POD_ANNOTATION, json.dumps(as_document(real)))
+    return item.with_template_facts(real_pod=real)

@@ -2,16 +2,13 @@
 
 kschedx's types have only the fields that affect scheduling, and lack others such as `hostPID` and
 `envFrom`. A CronJob that changes only in such fields must still differ from the stored one, or its
-next run would not be tested. So its template gets the annotation `CHANGED_FIELDS_ANNOTATION` with
-their names.
+next run would not be tested. So its template gets their names in the fact `changed_fields`.
 """
 
-from kschedx.base.record import replace
-from kschedx.base.words import join_names
+from kschedx.model.api.facts import NO_FACTS
+from kschedx.model.api.meta import with_facts
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.workload import (
-    CHANGED_FIELDS_ANNOTATION,
-    INVALID_POD_ANNOTATION,
     PodOwner,
 )
 from kschedx.model.snapshot.admission.pod_security import template_in, traits_of
@@ -40,10 +37,9 @@ def with_marked_template(new: PodOwner, proposal: Proposal, cluster: Snapshot) -
     new = with_start_in_template(new, cluster, is_draft=proposal.may_replace_variables)
     if not fields:
         return new
-    # The earlier annotation stays in the new one, so that a second change of a field shows too.
-    earlier_fields = old.template.metadata.annotations.get(CHANGED_FIELDS_ANNOTATION)
-    names = [earlier_fields, *fields] if earlier_fields else fields
-    return new.with_template_annotation(CHANGED_FIELDS_ANNOTATION, join_names(names))
+    # The earlier names stay, so that a second change of a field shows too.
+    earlier_fields = old.template.metadata.facts.changed_fields
+    return new.with_template_facts(changed_fields=(*earlier_fields, *fields))
 
 
 def _changed_fields(
@@ -64,8 +60,5 @@ def _changed_fields(
 
 
 def _without_marks(template: PodTemplate) -> PodTemplate:
-    """Return a template without the annotations that kschedx has added in an earlier write."""
-    metadata = without_added_annotations(template).metadata
-    marks = CHANGED_FIELDS_ANNOTATION, INVALID_POD_ANNOTATION
-    kept = {key: value for key, value in metadata.annotations.items() if key not in marks}
-    return replace(template, metadata=replace(metadata, annotations=kept))
+    """Return a template without what kschedx has added in an earlier write."""
+    return with_facts(without_added_annotations(template), NO_FACTS)

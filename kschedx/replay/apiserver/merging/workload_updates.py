@@ -9,15 +9,15 @@ manifest with the previously applied one.
 from typing import Any, Final, NamedTuple, cast
 
 from kschedx.base.record import Record, field, replace
-from kschedx.base.words import join_names
 from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, with_facts
+from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.quantity import canonical_quantity, to_nano
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
-from kschedx.model.api.workloads.kruise import IN_PLACE, IN_PLACE_FIELDS, UNSEEN_CHANGE_ANNOTATION
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION, Workload
+from kschedx.model.api.workloads.kruise import IN_PLACE, IN_PLACE_FIELDS
+from kschedx.model.api.workloads.workload import RESTARTED_AT, Workload
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION
 from kschedx.model.snapshot.admission.stored_template import changed_fields, normalize_spec
@@ -201,15 +201,26 @@ def _with_spec(before: Any, spec: Any, template_fields: tuple[str, ...]) -> Obje
     if isinstance(item, Workload) and (template_fields or item.templates != before.templates):
         if not template_fields:
             item = item.with_templates_of(before)
-        elif [*map(without_added_annotations, item.templates)] == [
-            *map(without_added_annotations, before.templates)
-        ]:
-            # Only fields that the typed template lacks have changed, so mark it as different.
-            item = item.with_template_annotation(
-                CHANGED_FIELDS_ANNOTATION, join_names(template_fields)
-            )
+        else:
+            item = _with_restart_of(before, item)
+            if [*map(without_added_annotations, item.templates)] == [
+                *map(without_added_annotations, before.templates)
+            ]:
+                # Only fields that the typed template lacks have changed, so mark it as different.
+                item = item.with_template_facts(changed_fields=template_fields)
         # OpenKruise can update a pod in place, but only for some fields, such as the image.
         if item.pod_update_policy in IN_PLACE and not IN_PLACE_FIELDS.issuperset(template_fields):
-            item = item.with_template_annotation(UNSEEN_CHANGE_ANNOTATION, "true")
+            item = item.with_template_facts(has_unseen_change=True)
     result: Object = before if item.spec == before.spec else item
     return result
+
+
+def _with_restart_of(before: Workload, item: Workload) -> Workload:
+    """Keep the fact of a simulated restart for as long as a template has its annotation."""
+    restart = before.template.metadata.facts.restart
+
+    def with_kept_restart(template: PodTemplate) -> PodTemplate:
+        is_kept = template.metadata.annotations.get(RESTARTED_AT) == restart
+        return with_facts(template, restart=restart) if is_kept else template
+
+    return item.with_each_template(with_kept_restart) if restart else item

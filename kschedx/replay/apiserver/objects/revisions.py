@@ -11,10 +11,11 @@ from collections.abc import Callable, Iterator
 
 from kschedx.base.record import Record
 from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.meta import with_facts
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION, Workload
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.revisions import (
@@ -24,7 +25,6 @@ from kschedx.model.cluster.workloads.revisions import (
     template_of_revision,
 )
 from kschedx.model.cluster.workloads.rollbacks import (
-    POSSIBLE_REVISION_ANNOTATION,
     digest_of_revision,
     has_saved_fields_of,
     restored_revision,
@@ -35,12 +35,11 @@ from kschedx.model.cluster.workloads.rollbacks import (
 from kschedx.model.snapshot.admission.field_owners import saved_owners
 from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.admission.unread_fields import (
-    RESTORED_ANNOTATION,
     with_unread_fields_of,
 )
 from kschedx.model.snapshot.admission.unsaved_fields import digest_of_unsaved_fields
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation, without_annotations
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.method import ApplyMode
 from kschedx.replay.apiserver.objects.documents import add_start_settings
 from kschedx.replay.apiserver.objects.version import Knowledge
@@ -54,6 +53,17 @@ class _Version(Record):
     item: Workload
     digest: str | None = None
     """The digest of the template's unsaved fields; None if it is unknown or was not needed."""
+
+
+class RevisionTemplate(Record):
+    """A template that `kubectl rollout undo` can restore, with all its known fields."""
+
+    values: Value
+    revision: str = ""
+    """The revision's name if the input lacks some fields of its template. It stands for them."""
+
+    def is_same_as(self, template: Value) -> bool:
+        return not (self.revision or changed_fields(self.values, template))
 
 
 class Revisions:
@@ -72,7 +82,7 @@ class Revisions:
     def forget(self, name: ObjectName) -> None:
         self._versions.pop(name, None)
 
-    def templates_by_revision(self, item: Workload) -> dict[int, Value]:
+    def templates_by_revision(self, item: Workload) -> dict[int, RevisionTemplate]:
         """Return the templates that `kubectl rollout undo` can choose from, by revision number."""
         revisions = self._stored_revisions(item)
         numbers = {
@@ -95,12 +105,12 @@ class Revisions:
             templates = {
                 old_number: template
                 for old_number, template in templates.items()
-                if changed_fields(template, version.template)
+                if not template.is_same_as(version.template)
             }
-            templates[number] = version.template
+            templates[number] = RevisionTemplate(version.template)
         return templates
 
-    def is_in_use(self, item: Workload, template: Value, now: Snapshot) -> bool:
+    def is_in_use(self, item: Workload, template: RevisionTemplate, now: Snapshot) -> bool:
         """Return whether a template of `templates_by_revision` is of a revision with pods `now`.
 
         No controller deletes such a revision, whatever the workload's revisionHistoryLimit is.
@@ -137,21 +147,16 @@ class Revisions:
         current = self._current_revision(item) if is_original else None
         return current.name if current else restored_revision(item)
 
-    def _template_of(self, revision: Revision) -> Value:
-        """Return the template of a ReplicaSet or ControllerRevision, with all its known fields.
-
-        If the input lacks some, the revision's name in an annotation stands for them.
-        """
+    def _template_of(self, revision: Revision) -> RevisionTemplate:
+        """Return the template of a ReplicaSet or ControllerRevision."""
         template: Value = as_document(template_of_revision(revision))
         whole_spec = value_at(
             self._first.original_document(revision), f"{revision.spec_path}.template.spec"
         )
         if whole_spec:
-            return template | {"spec": whole_spec}
+            return RevisionTemplate(template | {"spec": whole_spec})
         add_start_settings(template.get("spec", {}), revision)
-        metadata = template.get("metadata", {})
-        annotations = {**metadata.get("annotations", {}), RESTORED_ANNOTATION: revision.name}
-        return template | {"metadata": metadata | {"annotations": annotations}}
+        return RevisionTemplate(template, revision.name)
 
     def add(
         self,
@@ -163,15 +168,13 @@ class Revisions:
         """Record the update of a workload from `old` to `new`, and return the workload to store.
 
         The typed template of the result equals an earlier one only if all fields are equal. If the
-        template is new, the function `complete` is called to add kschedx's annotations to it.
+        template is new, the function `complete` is called to add kschedx's facts to it.
         """
         if new.templates == old.templates and proposal.is_fully_compared:
             return new
         name = ObjectName.of(new)
         old_template = value_at(proposal.before.document, "spec.template") or {}
-        new_template = (
-            value_at(without_revision_name(proposal.after.document), "spec.template") or {}
-        )
+        new_template = value_at(proposal.after.document, "spec.template") or {}
         if name not in self._versions:
             self._versions[name] = (_Version(old_template, old, self._digest_of(old)),)
         versions = self._versions[name]
@@ -197,9 +200,7 @@ class Revisions:
             new = self._with_version(new, equal_versions[0])
         elif any(version.item.templates == new.templates for version in versions):
             # It differs from an earlier template only in fields that the typed form lacks.
-            new = new.with_template_annotation(
-                CHANGED_FIELDS_ANNOTATION, f"version {len(versions) + 1}"
-            )
+            new = new.with_template_facts(changed_fields=(f"version {len(versions) + 1}",))
         self._versions[name] = *versions, _Version(new_template, new, digest)
         return new
 
@@ -208,9 +209,9 @@ class Revisions:
     ) -> tuple[Workload, bool]:
         """Return a written workload, and whether it certainly has the template of a revision.
 
-        If so, the result has that revision's own template. If it only may, an annotation says so.
+        If so, the result has that revision's own template. If it only may, a fact says so.
         """
-        item = without_annotations(item, [POSSIBLE_REVISION_ANNOTATION])
+        item = with_facts(item, possible_revision="")
         if not isinstance(item, Rollable):
             return item, False
         if item.templates != old.templates:
@@ -220,7 +221,7 @@ class Revisions:
                 return self._with_revision(item, revision), True
             # The request may as well leave the template as it is, which is no rollback.
             if revision.name != self._name_of_stored_revision(old):
-                return with_annotation(item, POSSIBLE_REVISION_ANNOTATION, revision.name), False
+                return with_facts(item, possible_revision=revision.name), False
         return item, False
 
     def _with_revision(self, item: Rollable, revision: Revision) -> Workload:
@@ -272,9 +273,7 @@ class Revisions:
 
         Each comes with whether that is certain. `digest` is that of the written template.
         """
-        # Only `kubectl rollout undo` names a revision. A manifest must not be able to claim one.
-        name = _revision_name_in(proposal.after.document) if proposal.manifest is None else ""
-        if named := revision_named(name, item, self._first):
+        if named := revision_named(proposal.intent.revision, item, self._first):
             yield named, True
             return
         for revision in self._stored_revisions(item) if self._has_history(item) else ():
@@ -298,18 +297,3 @@ def _may_remove_more(proposal: Proposal) -> bool:
     is_recorded = proposal.last_applied is not None or managed_fields
     is_from_dump = proposal.known_fields is Knowledge.WHOLE
     return is_from_dump and may_be_server_side and not is_recorded
-
-
-def _revision_name_in(document: Value) -> str:
-    """Return the revision that a rollback has put into a workload's document; empty if none."""
-    annotations = value_at(document, "spec.template.metadata.annotations")
-    return str(annotations.get(RESTORED_ANNOTATION, "")) if isinstance(annotations, dict) else ""
-
-
-def without_revision_name(document: Value) -> Value:
-    """Return a document without the annotation by which a rollback names its revision."""
-    if not _revision_name_in(document):
-        return document
-    document = copy.deepcopy(document)
-    del document["spec"]["template"]["metadata"]["annotations"][RESTORED_ANNOTATION]
-    return document

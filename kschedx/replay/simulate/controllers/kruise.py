@@ -31,7 +31,7 @@ from kschedx.model.api.workloads.kruise import (
     can_update_in_place,
     with_images_of,
 )
-from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, REVISION_LABEL, Workload
+from kschedx.model.api.workloads.workload import REVISION_LABEL, Workload
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.defaults import template_defaults
 from kschedx.replay.engine.causes.simulation import Unknown
@@ -134,9 +134,9 @@ def update_in_place_or_request_deletion(
     kept = {key: value for key, value in pod.labels.items() if key not in old.metadata.labels}
     labels = {**kept, **new.metadata.labels, REVISION_LABEL: revisions.update_revision}
     spec = with_images_of(pod.spec, new.spec)
-    # The annotation with which kschedx starts a rollout stands for a new image, and so restarts
-    # the containers. Other new labels and annotations restart none.
-    restarts = old.spec != new.spec or RESTART_ANNOTATION in new.metadata.annotations
+    # The fact with which kschedx starts a rollout stands for a new image, and so restarts
+    # the containers. New labels and annotations restart none.
+    restarts = old.spec != new.spec or bool(new.metadata.facts.restart)
     pod = replace(pod, metadata=replace(pod.metadata, labels=labels), spec=spec)
     live = world.update_in_place(live, pod, restarts=restarts)
     if restarts and live.node and not live.cannot_start_or_stop:

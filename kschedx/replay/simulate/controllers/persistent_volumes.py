@@ -17,6 +17,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import takewhile
 from typing import Final
 
+from kschedx.model.api.facts import NO_FACTS, ObjectFacts
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release, is_older
@@ -40,7 +41,6 @@ from kschedx.model.api.storage import (
 )
 from kschedx.model.cluster.admission.quotas import new_claim_refusals
 from kschedx.model.cluster.scheduling.placement import ZONE
-from kschedx.model.cluster.storage.attachments import UNKNOWN_DRIVER
 from kschedx.model.cluster.storage.claims import (
     VolumeMatcher,
     bound_to_each_other,
@@ -203,8 +203,9 @@ def _provision_volume(
         in_zone = NodeSelectorRequirement(ZONE, "In", (zone,))
         required = NodeSelector((NodeSelectorTerm(match_expressions=(in_zone,)),))
         affinity = VolumeNodeAffinity(required)
+    facts = NO_FACTS if is_known_driver else ObjectFacts(has_unknown_driver=True)
     return PersistentVolume(
-        metadata=ObjectMeta(name=name, annotations={} if is_known_driver else {UNKNOWN_DRIVER: ""}),
+        metadata=ObjectMeta(name=name, facts=facts),
         spec=PersistentVolumeSpec(
             capacity=claim.spec.resources.requests,
             access_modes=claim.spec.access_modes,
@@ -223,7 +224,7 @@ def _csi_drivers(snapshot: Snapshot) -> Iterator[str]:
         driver.name for node in snapshot.all(CSINode).values() for driver in node.spec.drivers
     )
     for volume in snapshot.all(PersistentVolume).values():
-        if volume.spec.csi and UNKNOWN_DRIVER not in volume.metadata.annotations:
+        if volume.spec.csi and not volume.metadata.facts.has_unknown_driver:
             yield volume.spec.csi.driver
 
 

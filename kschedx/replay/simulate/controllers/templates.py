@@ -8,25 +8,33 @@ Differences: hashes and generated names differ from upstream's.
 """
 
 from collections.abc import Mapping
+from typing import Final
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
 from kschedx.model.api.change import fingerprint
-from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
+from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference, with_facts
 from kschedx.model.api.pod import Pod, PodStatus, PodTemplate
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.kinds import BY_TYPE
+
+_HASHED_RESTART: Final = "kschedx.io/touched"
 
 
 @cached_for_last
 def template_hash(template: PodTemplate) -> str:
     """Return a short hash that identifies a template.
 
-    The annotations that kschedx adds to templates do not affect it. The result is cached, because
-    controllers ask for it at every sync.
+    The result is cached, because controllers ask for it at every sync.
     """
-    return fingerprint(without_added_annotations(template))
+    template = without_added_annotations(template)
+    # Reports show the hash in the names of simulated pods, so a restart keeps its hashed form.
+    if restart := template.metadata.facts.restart:
+        annotations = {**template.metadata.annotations, _HASHED_RESTART: restart}
+        template = replace(template, metadata=replace(template.metadata, annotations=annotations))
+        template = with_facts(template, restart="")
+    return fingerprint(template)
 
 
 def pod_suffix(serial: int) -> str:
@@ -67,6 +75,7 @@ def pod_from_template(
         annotations=template.metadata.annotations,
         owner_references=(reference_to(owner),),
         creation_timestamp=timestamp,
+        facts=template.metadata.facts,
     )
     spec = template.spec
     if not spec.scheduler_name:

@@ -2,12 +2,9 @@
 
 import pytest
 
+from kschedx.model.api.additions import AdditionSource
 from kschedx.model.api.pod import Pod, Toleration
-from kschedx.model.cluster.mutations.addition import (
-    AdditionSource,
-    additions_of,
-    describe_additions,
-)
+from kschedx.model.cluster.mutations.addition import additions_of, describe_additions
 from kschedx.model.cluster.mutations.example import Example, example_workload_of
 from kschedx.model.cluster.mutations.mutation import Mutation
 from kschedx.model.cluster.mutations.new_pod import replacement_of

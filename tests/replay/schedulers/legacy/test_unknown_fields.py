@@ -12,7 +12,7 @@ from kschedx.answers.question.setup import Setup
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.workloads.revisions import with_restart_annotation
+from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.output.render.text.page import Style
 from kschedx.output.render.text.why import render_why
 from kschedx.replay.schedulers.legacy.cycle import LegacyScheduler
@@ -99,7 +99,7 @@ def test_every_answer_names_the_ignored_fields() -> None:
 def test_rollout_names_the_ignored_fields() -> None:
     spread_set = stateful_set("web", "1", "n1", topologySpreadConstraints=SPREAD)
     held = cluster(simulated_node("n1"), *spread_set)
-    report = simulate_upgrade(held, [with_restart_annotation(workload_in(held, "web"))], SETUP)
+    report = simulate_upgrade(held, [with_restart(workload_in(held, "web"))], SETUP)
 
     assert "kube-scheduler 1.11 ignores spec.topologySpreadConstraints" in report.assumptions
 
