@@ -38,6 +38,7 @@ from kschedx.model.cluster.workloads.revisions import with_template_facts
 from kschedx.model.cluster.workloads.rollbacks import with_revisions_saved
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.admission.field_owners import with_field_owners
+from kschedx.model.snapshot.admission.saved_links import with_links_saved
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_saved
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.snapshot import SnapshotReport
@@ -106,7 +107,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         saved = with_field_owners(trim_snapshot(snapshot, with_messages=with_messages), snapshot)
         saved = with_template_facts(saved, snapshot, with_messages=with_messages)
         saved = with_revisions_saved(with_unread_fields_saved(saved, snapshot), snapshot)
-        saved = with_history(saved, snapshot)
+        saved = with_history(with_links_saved(saved, snapshot), snapshot)
         unread_custom_kinds = frozenset(filter(_CUSTOM_KIND.fullmatch, snapshot.unreadable_kinds))
         saved = replace(saved, unreadable_kinds=unread_custom_kinds | saved.unreadable_kinds)
         saved = with_short_digests(saved) if with_tables else saved

@@ -13,6 +13,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
 from kschedx.model.api.facts import NO_FACTS
+from kschedx.model.api.pod_links import PodLinks
 from kschedx.model.api.saved_facts import (
     FieldOwners,
     LastChange,
@@ -69,6 +70,7 @@ SAVED_FACTS: Final[Mapping[str, _SavedFact]] = {
     "kschedx.io/last-change": _as_json("last_change", LastChange),
     "kschedx.io/scaler-status": _as_json("scaler_status", ScalerStatus),
     "kschedx.io/later-writes": _as_json("later_writes", tuple[ManagerWrite, ...]),
+    "kschedx.io/links": _as_json("links", PodLinks),
 }
 """The facts by the keys of their annotations, in the order in which they are written."""
 SAVED_KEYS: Final = frozenset(SAVED_FACTS)

@@ -41,6 +41,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.optional import DEVICE_CLASS_RESOURCE_PREFIX
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod, PodSpec
+from kschedx.model.api.pod_links import PodLinks
 from kschedx.model.api.policy import STORAGE_CLASS_QUOTA_INFIX
 from kschedx.model.api.quantity import HUGEPAGES, is_quantity
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -53,6 +54,7 @@ from kschedx.model.ecosystem.node_groups import CREATOR_LABEL
 from kschedx.model.ecosystem.node_kinds import kind_labels
 from kschedx.model.snapshot import custom_resources, kinds
 from kschedx.model.snapshot.admission.field_owners import possible_deploy_tools, with_deploy_tool
+from kschedx.model.snapshot.admission.saved_links import with_links_saved, with_other_names
 from kschedx.model.snapshot.allow_list import ANNOTATIONS, Rewriter, T, fields_of_types
 from kschedx.model.snapshot.config_maps import read_status, rename_node_groups
 from kschedx.model.snapshot.events import with_relevant_events
@@ -201,6 +203,10 @@ def _redact_annotations(names: StringVisitor, annotations: Mapping[str, str]) ->
     return redacted
 
 
+def _redact_name(names: StringVisitor, text: str) -> str:
+    return text and names.text(text, "name")
+
+
 def _redact_facts(names: StringVisitor, facts: ObjectFacts) -> ObjectFacts:
     """Redact the facts that a redacted file keeps, and drop the others."""
     if facts is NO_FACTS:
@@ -209,6 +215,7 @@ def _redact_facts(names: StringVisitor, facts: ObjectFacts) -> ObjectFacts:
         original_version=facts.original_version and _redact_group(names, facts.original_version),
         writers=tuple(_redact_label(names, *writer) for writer in facts.writers),
         written_at=facts.written_at and _redact_time(names, facts.written_at),
+        links=facts.links and with_other_names(facts.links, partial(_redact_name, names)),
     )
 
 
@@ -340,6 +347,7 @@ class Redaction:
             kind: items for kind, items in snapshot.objects.items() if kind not in dropped
         }
         plain = with_relevant_events(trim_snapshot(replace(snapshot, objects=kept_kinds)))
+        plain = with_links_saved(plain, snapshot, with_probes=False)
         # Work out now whatever depends on the spelling of a name.
         plain = _with_group_labels(plain)
         plain = selectors.precompute_selectors(plain)
@@ -467,6 +475,9 @@ def _non_public_pieces(text: str, safe: Collection[bytes]) -> Iterator[str]:
         if not public_words.is_public(updates.autoscaler):
             yield updates.autoscaler
         return
+    if (names := _names_in_links(unescaped)) is not None:
+        yield from filterfalse(public_words.is_public, names)
+        return
     if "device." in text:  # a CEL selector
         yield from filterfalse(public_words.is_public, selectors.identifiers_and_literals(text))
         return
@@ -477,6 +488,20 @@ def _non_public_pieces(text: str, safe: Collection[bytes]) -> Iterator[str]:
         for part in filterfalse(public_words.is_public, _ANY_SEPARATOR.split(item)):
             for piece in filterfalse(public_words.is_public, part.split(":")):
                 yield piece.removesuffix(_KUBERNETES_DOMAIN).removesuffix(_OTHER_DOMAIN)
+
+
+def _names_in_links(text: str) -> list[str] | None:
+    """Return the names in `PodLinks` that are encoded as JSON; None for any other text."""
+    try:
+        links = msgspec.json.decode(text, type=PodLinks)
+    except msgspec.DecodeError:
+        return None
+    if msgspec.json.encode(links).decode() != text:  # it has more than these fields
+        return None
+    names = list(links.mounted_volumes)
+    for address in links.addresses:
+        names += address.service, address.namespace, address.container, address.variable
+    return list(filter(None, names))
 
 
 def _role_of_kind(kind: kinds.Kind) -> str:

@@ -120,9 +120,12 @@ def addresses_in_text(text: str) -> Iterator[ServiceAddress]:
         is_bare_word = not scheme and "." not in host
         if is_bare_word and not match["port"]:
             continue
+        has_ordinal = host.partition(".")[0].rpartition("-")[2].isdigit()
         for address in _readings(host, "url" if scheme else "short"):
             with_port = _with_port(address, match["port"], scheme)
-            if with_port.port or not is_bare_word:
+            # Without a port, backup.db is more likely a file than the pod backup of Service db.
+            is_like_file = address.form == "short" and address.is_of_one_pod and not has_ordinal
+            if with_port.port or not (is_bare_word or is_like_file):
                 yield with_port
 
 

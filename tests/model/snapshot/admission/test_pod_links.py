@@ -42,6 +42,8 @@ TEXTS = {
     "${POD}.cache.shop.svc:${PORT}": ["full POD.shop/cache"],
     "http://db.shop.svc:99999": ["full shop/db"],
     "db.shop.svc.example.com:1": ["short shop/db:1"],
+    "backup.db": ["short db/backup"],
+    "db-0.db": ["short db/db-0", "short POD./db"],
     "stores": [],
     "${RELEASE}-cache.shop.svc:6379": [],
     "cache.{{ .Release.Namespace }}.svc": [],

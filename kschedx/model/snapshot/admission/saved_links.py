@@ -1,0 +1,114 @@
+"""Reduces the `PodLinks` of workloads to what a snapshot file may have.
+
+A variable or an argument can hold a secret, and a number can be a PIN. So the file has only the
+numbers that the objects show as ports anyway, and of an address only the Service and the port.
+"""
+
+from collections.abc import Callable, Iterable, Iterator
+
+from kschedx.base.record import replace
+from kschedx.model.api.core import Service
+from kschedx.model.api.meta import Object, with_facts
+from kschedx.model.api.pod_links import PodLinks, ServiceAddress
+from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.snapshot.admission.pod_links import pod_links_of
+from kschedx.model.snapshot.admission.start_settings import start_settings_of
+from kschedx.model.snapshot.kinds import POD_OWNERS
+from kschedx.model.snapshot.snapshot import Snapshot
+
+
+def with_links_saved(saved: Snapshot, source: Snapshot, *, with_probes: bool = True) -> Snapshot:
+    """Give the workloads in `saved`, a reduced form of `source`, the links that a file keeps.
+
+    `with_probes` says whether the file shows the ports of probes.
+    """
+    services_by_label: dict[tuple[str, tuple[str, str]], list[Service]] = {}
+    for service in source.all(Service).values():
+        if service.spec.selector:
+            label = min(service.spec.selector.items())
+            services_by_label.setdefault((service.namespace, label), []).append(service)
+
+    with_links: list[Object] = []
+    for kind in POD_OWNERS:
+        for key, item in source.all(kind).items():
+            owner = item.metadata.controller
+            is_revision = owner is not None and kind.kind_name == "ReplicaSet"
+            links = None if is_revision else pod_links_of(item, source)
+            if links is None or key not in saved.all(kind):
+                continue
+            labels = item.template.metadata.labels.items()
+            services = (
+                service
+                for label in labels
+                for service in services_by_label.get((item.namespace, label), ())
+            )
+            ports = {*_declared_ports(item), *_target_ports(services)}
+            if with_probes:
+                ports.update(_probe_ports(item, source))
+            links = _with_only_addresses_of_services(_with_only(links, ports), item, source)
+            with_links.append(with_facts(saved.all(kind)[key], links=links))
+    return saved.with_objects(with_links)
+
+
+def _declared_ports(item: PodOwner) -> Iterator[int]:
+    spec = item.template.spec
+    for container in (*spec.init_containers, *spec.containers):
+        yield from (port.container_port for port in container.ports)
+
+
+def _target_ports(services: Iterable[Service]) -> Iterator[int]:
+    for service in services:
+        targets = (port.target_port or port.port for port in service.spec.ports)
+        yield from (target for target in targets if isinstance(target, int))
+
+
+def _probe_ports(item: Object, snapshot: Snapshot) -> Iterator[int]:
+    settings = start_settings_of(item, snapshot)
+    for container in (*settings.init_containers, *settings.containers) if settings else ():
+        for probe in container.all_probes.values():
+            yield from (port for port in probe.port_by_action.values() if isinstance(port, int))
+
+
+def _with_only(links: PodLinks, ports: set[int]) -> PodLinks:
+    """Return links that tell only whether each of `ports` is mentioned."""
+    if links.searched_ports is not None:
+        ports = ports.intersection(links.searched_ports)
+    elif ports.issuperset(links.numbers):
+        return links
+    numbers = tuple(number for number in links.numbers if number in ports)
+    return replace(links, numbers=numbers, searched_ports=tuple(sorted(ports)))
+
+
+def _with_only_addresses_of_services(links: PodLinks, item: Object, source: Snapshot) -> PodLinks:
+    addresses = (
+        replace(address, variable="")
+        for address in links.addresses
+        if _is_surely_address(address, item.namespace, source)
+    )
+    return replace(links, addresses=tuple(dict.fromkeys(addresses)))
+
+
+def _is_surely_address(address: ServiceAddress, namespace: str, snapshot: Snapshot) -> bool:
+    """Return whether a text names a Service, and is not just like one, as "db:1234" may be."""
+    if address.form == "full":
+        return True
+    service = snapshot.get(Service, f"{address.namespace or namespace}/{address.service}")
+    if service is None:
+        return False
+    ports = (port.port for port in service.spec.ports)
+    return address.form == "url" or address.port in (0, *ports, *_target_ports([service]))
+
+
+def with_other_names(links: PodLinks, rename: Callable[[str], str]) -> PodLinks:
+    """Return saved links with each name replaced, as for a redacted file."""
+    addresses = (
+        replace(
+            address,
+            service=rename(address.service),
+            namespace=rename(address.namespace),
+            container=rename(address.container),
+        )
+        for address in links.addresses
+    )
+    mounted = tuple(map(rename, links.mounted_volumes))
+    return replace(links, mounted_volumes=mounted, addresses=tuple(addresses))
