@@ -25,6 +25,7 @@ from kschedx.base.record import replace
 from kschedx.input.files.save import trim_snapshot
 from kschedx.input.files.saved_annotations import SAVED_KEYS
 from kschedx.input.redact import public_words, selectors
+from kschedx.input.redact.composed_names import composed_names
 from kschedx.input.redact.pseudonyms import (
     LABEL_VALUE,
     Collector,
@@ -40,15 +41,11 @@ from kschedx.model.api.meta import Object, StringMap
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import DEVICE_CLASS_RESOURCE_PREFIX
 from kschedx.model.api.other_object import OtherObject
-from kschedx.model.api.pod import Pod, PodSpec
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.pod_links import PodLinks
 from kschedx.model.api.policy import STORAGE_CLASS_QUOTA_INFIX
 from kschedx.model.api.quantity import HUGEPAGES, is_quantity
-from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
-from kschedx.model.api.volcano import TASK_ANNOTATION
-from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.ecosystem.event_phrases import only_phrases
 from kschedx.model.ecosystem.node_groups import CREATOR_LABEL
 from kschedx.model.ecosystem.node_kinds import kind_labels
@@ -354,9 +351,7 @@ class Redaction:
         plain = _expand_kueue_prefixes(plain)
 
         collected = _collect_strings(plain, kept)
-        composed = {
-            text: parts for text, parts in _composed_names(plain) if text in collected.texts
-        }
+        composed = {text: parts for text, parts in composed_names(plain) if text in collected.texts}
         self._names = Pseudonyms(collected, composed)
         self._pod_keys: dict[str, str] = {}
         """The redacted "namespace/name" of each pod, by the original one."""
@@ -518,39 +513,6 @@ def _with_message(pod: Pod, message: str) -> Pod:
     return replace(pod, status=replace(pod.status, conditions=conditions))
 
 
-def _composed_names(snapshot: Snapshot) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """Yield each name that a controller builds from other names, together with its parts.
-
-    For example, a StatefulSet builds the claim name "data-db-0" from "data", "db" and an ordinal.
-    """
-    for pod in snapshot.all(Pod).values():
-        owner = pod.metadata.controller
-        parts: tuple[str, ...] = (pod.name,)
-        if owner is not None and kinds.WORKLOADS_BY_NAME.get(owner.kind, Workload).has_ordinals:
-            prefix, _, ordinal = pod.name.rpartition("-")
-            if prefix == owner.name and ordinal.isdecimal():
-                parts = (owner.name, ordinal)
-                yield pod.name, parts
-        elif owner is not None and owner.kind == "Job.batch.volcano.sh":
-            task = pod.metadata.annotations.get(TASK_ANNOTATION, "")
-            prefix, _, ordinal = pod.name.rpartition("-")
-            if task and prefix == f"{owner.name}-{task}" and ordinal.isdecimal():
-                parts = (owner.name, task, ordinal)
-                yield pod.name, parts
-        yield from _composed_claims(pod.name, pod.spec, parts)
-    # A StatefulSet's claims may exist without their pods.
-    templates = {
-        (claim.metadata.name, item.name)
-        for item in snapshot.all(StatefulSet).values()
-        for claim in item.spec.volume_claim_templates
-    }
-    for claim in snapshot.all(PersistentVolumeClaim).values():
-        prefix, _, ordinal = claim.name.rpartition("-")
-        for template, owner_name in templates:
-            if prefix == f"{template}-{owner_name}" and ordinal.isdecimal():
-                yield claim.name, (template, owner_name, ordinal)
-
-
 def _with_group_labels(snapshot: Snapshot) -> Snapshot:
     """Add labels with each node's group and its kind, such as Autopilot.
 
@@ -571,18 +533,6 @@ def _with_group_labels(snapshot: Snapshot) -> Snapshot:
         for label in kind_labels(node):
             nodes[name] = nodes[name].with_label(label, "")
     return snapshot.with_objects(nodes.values())
-
-
-def _composed_claims(
-    pod_name: str, spec: PodSpec, pod_name_parts: tuple[str, ...]
-) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """Yield the names of the claims that are named after this pod, each with its parts."""
-    for volume in spec.volumes:
-        claim = volume.persistent_volume_claim
-        if claim is not None and claim.claim_name == f"{volume.name}-{pod_name}":  # StatefulSet
-            yield claim.claim_name, (volume.name, *pod_name_parts)
-        elif volume.ephemeral is not None:
-            yield f"{pod_name}-{volume.name}", (*pod_name_parts, volume.name)
 
 
 def _expand_kueue_prefixes(snapshot: Snapshot) -> Snapshot:
