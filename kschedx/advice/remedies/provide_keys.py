@@ -19,9 +19,9 @@ from kschedx.base.record import replace
 from kschedx.base.words import capitalized, inflect, join_all, join_few_names, noun_and_names
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.meta import Object
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.cluster.startup.required_objects import is_shown_missing
 from kschedx.model.cluster.startup.start_obstacles import KeyMismatch, StartObstacle
-from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.rows.row import Label, Row
 
 _MAX_ROUNDS: Final = 8

@@ -18,7 +18,8 @@ from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.base.record import replace
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.api.meta import Object
-from kschedx.model.snapshot.admission.requirements import RequiredObject, requirements_of
+from kschedx.model.api.saved_facts import RequiredObject
+from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _TAKE_THE_NEED_BACK: Final = (PutPartsBack, UndoRollout)

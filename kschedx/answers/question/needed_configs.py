@@ -23,6 +23,7 @@ from kschedx.changes.verdicts.assumption import Assumption, existence_clause
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.mutations.example import example_workload_of, stored_workload
@@ -35,7 +36,6 @@ from kschedx.model.cluster.workloads.ownership import (
     owner_of,
     pods_of,
 )
-from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.admission.unread_fields import workload_of_next_pods
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write

@@ -13,10 +13,10 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.cluster.startup.required_objects import is_shown_missing, required_by_ready_pods
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.kinds import WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections

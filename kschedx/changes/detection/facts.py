@@ -17,12 +17,12 @@ from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.changes.verdicts.risk import Risk
 from kschedx.input.files.manifest import Manifest
 from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.cluster.startup.start_obstacles import KeyMismatch
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.deploy_tools import DeployTool
-from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.replay.simulate.live_pod import LivePod
 
 if TYPE_CHECKING:

@@ -15,10 +15,10 @@ from kschedx.diagnosis.obstacles.obstacle import (
 from kschedx.diagnosis.shared_cause import further_values
 from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import PODS
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.workloads.template_parts import TemplatePart
-from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.rows.refusals import refusal_reason
 
 _CANNOT_START: Final = "cannot-start"

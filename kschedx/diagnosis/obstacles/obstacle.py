@@ -5,9 +5,9 @@ from typing import Final
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.template_parts import TemplatePart
-from kschedx.model.snapshot.admission.requirements import RequiredObject
 
 PREEMPTS: Final = "preempts"
 """The code for a pod that gets a node only by evicting others."""

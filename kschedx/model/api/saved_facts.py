@@ -7,9 +7,10 @@ These types are part of the file format: a field may be added, but not renamed o
 """
 
 import re
-from typing import Any, Final
+from typing import Any, Final, Self
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.model.api.field_paths import Path
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.quantity import Quantity, is_quantity, to_milli
@@ -208,3 +209,177 @@ class TemplateFacts(Struct, frozen=True):
     """The differences from the previous revision."""
     changed_at: str | None = None
     """When the spec was last changed, if managedFields tell."""
+
+
+class RequiredObject(Struct, frozen=True):
+    """A ConfigMap or Secret that a pod names, and does not mark as optional."""
+
+    kind: str
+    name: str
+    key: str = ""
+    """The key that the pod needs; empty if it only needs the object to exist."""
+    is_for_images: bool = False
+    """Whether this is an image pull Secret. The images may be public or on the node already."""
+    may_be_replaced: bool = False
+    """Whether an edit of a workload from a snapshot file may have removed the reference."""
+
+    @property
+    def may_be_needless(self) -> bool:
+        """Whether the pod might start even without the object."""
+        return self.is_for_images or self.may_be_replaced
+
+    @property
+    def without_key(self) -> "RequiredObject":
+        """A requirement for the same ConfigMap or Secret, but for no particular key."""
+        return RequiredObject(self.kind, self.name)
+
+    def __str__(self) -> str:
+        name = f"{self.kind} {self.name}"
+        return f"the key {self.key} of {name}" if self.key else name
+
+
+class Mount(Struct, frozen=True):
+    """One use of a volume by a container."""
+
+    container: str
+    volume: str
+    field: str
+    """The container's field that lists the mount: volumeMounts or volumeDevices."""
+    unset_variable: str = ""
+    """The first variable in the mount's subPathExpr that has no value in the container's `env`."""
+    may_be_set: bool = False
+    """Whether `unset_variable` may get a value from somewhere else, such as envFrom."""
+
+
+class PodSetup(Struct, frozen=True):
+    """The mounts, variables and host name of a pod spec, without paths or values of variables."""
+
+    mounts: tuple[Mount, ...] = ()
+    media: tuple[tuple[str, str], ...] = ()
+    """The name and the medium of each mounted emptyDir that states one."""
+    variables: tuple[RequiredObject, ...] = ()
+    """The keys of ConfigMaps that become variables."""
+    host_name_lengths: tuple[int, ...] = ()
+    """The shortest and the longest possible length of HOST.SUBDOMAIN.
+
+    Empty unless the pod's host name is fully qualified (setHostnameAsFQDN with a subdomain).
+    """
+
+
+_NO_SETUP: Final = PodSetup()
+"""The default of `StartSettings.setup`. JSON omits the field only if it is this very object."""
+
+
+class NamedSetting(Struct, frozen=True):
+    """A pod's `os` or one of its sysctls, of which only the name is read."""
+
+    name: str = ""
+
+
+class PortAction(Struct, frozen=True):
+    """The port that a probe connects to."""
+
+    port: int | str = 0
+
+
+class Probe(Struct, frozen=True):
+    """A probe, without its path or its command."""
+
+    http_get: PortAction | None = None
+    tcp_socket: PortAction | None = None
+    grpc: PortAction | None = None
+    exec: Struct | None = None
+    initial_delay_seconds: int = 0
+
+    @property
+    def port_by_action(self) -> dict[str, int | str]:
+        """The port that the probe connects to, by the field that has it, such as "httpGet"."""
+        actions = {"httpGet": self.http_get, "tcpSocket": self.tcp_socket, "grpc": self.grpc}
+        return {field: action.port for field, action in actions.items() if action}
+
+
+class RunSettings(Struct, frozen=True):
+    """The user and the sysctls in the security context of a pod or a container."""
+
+    run_as_user: int | None = None
+    run_as_non_root: bool | None = None
+    sysctls: tuple[NamedSetting, ...] = ()
+
+
+class ContainerSettings(Struct, frozen=True):
+    """The probes and the security context of a container."""
+
+    name: str = ""
+    readiness_probe: Probe | None = None
+    startup_probe: Probe | None = None
+    liveness_probe: Probe | None = None
+    security_context: RunSettings | None = None
+
+    @property
+    def probes(self) -> dict[str, Probe]:
+        """The probes that must succeed before the pod is Ready, by their field names in JSON."""
+        probe_by_field = {
+            "startupProbe": self.startup_probe,
+            "readinessProbe": self.readiness_probe,
+        }
+        return {field: probe for field, probe in probe_by_field.items() if probe}
+
+    @property
+    def all_probes(self) -> dict[str, Probe]:
+        """`probes` and the liveness probe, which a snapshot file without `PodLinks` lacks."""
+        return self.probes | ({"livenessProbe": self.liveness_probe} if self.liveness_probe else {})
+
+
+class ReadinessGate(Struct, frozen=True):
+    """A condition that a controller must set before the pod is Ready."""
+
+    condition_type: str = ""
+
+
+class StartSettings(Struct, frozen=True):
+    """The part of a pod spec that decides whether and when its pods become Ready.
+
+    It has only names and numbers, and no command, path or value of a variable. The classes in it
+    mirror parts of a pod spec, so that its JSON converts straight into them.
+    """
+
+    containers: tuple[ContainerSettings, ...] = ()
+    init_containers: tuple[ContainerSettings, ...] = ()
+    security_context: RunSettings | None = None
+    os: NamedSetting | None = None
+    readiness_gates: tuple[ReadinessGate, ...] = ()
+    setup: PodSetup = _NO_SETUP
+    """The mounts, variables and host name. This is derived, and is not a field of a pod spec."""
+
+    @property
+    def without_setup(self) -> Self:
+        """These settings without `setup`, which a snapshot file does not keep."""
+        return replace(self, setup=_NO_SETUP)
+
+    @property
+    def delay_seconds(self) -> int:
+        """The longest initial delay of any probe. All delays count from a container's start."""
+        probes = (probe for container in self.containers for probe in container.probes.values())
+        return max((probe.initial_delay_seconds for probe in probes), default=0)
+
+    @property
+    def stated_settings(self) -> set[object]:
+        """The probes, security contexts, OS and readiness gates that are set, as one set.
+
+        A manifest adds no setting to a stored template if its set is a subset of the template's.
+        """
+        settings: set[object] = set(filter(None, (self.os, *self.readiness_gates)))
+        contexts = [("", self.security_context)]
+        for container in (*self.init_containers, *self.containers):
+            contexts.append((container.name, container.security_context))
+            for field, probe in container.probes.items():
+                settings.add((container.name, field, probe))
+        for container_name, context in contexts:
+            if context not in (None, RunSettings()):
+                settings.add((container_name, context))
+        return settings
+
+    @property
+    def has_probe(self) -> bool:
+        """Whether any container has a startup or readiness probe."""
+        return any(container.probes for container in self.containers)

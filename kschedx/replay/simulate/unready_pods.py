@@ -10,6 +10,7 @@ import enum
 from collections.abc import Callable, Iterable, Mapping
 
 from kschedx.model.api.pod import PodSpec
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.cluster.startup.start_progress import StartProgress
 from kschedx.model.cluster.status.needs import RETRY_SECONDS
 from kschedx.model.cluster.status.readiness import why_not_ready
@@ -17,7 +18,6 @@ from kschedx.model.cluster.storage.attachments import VolumeAttachmentState, att
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS
-from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.store import ObjectStore

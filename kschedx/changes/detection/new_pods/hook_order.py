@@ -28,6 +28,7 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskTop
 from kschedx.input.files.hooks import APPLY_PHASE, Hook
 from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.meta import Object
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import runs_to_completion
 from kschedx.model.cluster.admission.named_objects import named_object_exists
@@ -35,7 +36,7 @@ from kschedx.model.cluster.startup.required_objects import required_by_ready_pod
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import replicas_of
-from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, RequiredObject
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.rows.row import Label, Row
 

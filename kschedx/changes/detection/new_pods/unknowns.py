@@ -28,6 +28,7 @@ from kschedx.changes.detection.refusals.adoption import adoption_doubts
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.karpenter import NodePool
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.startup.required_objects import required_by_ready_pods
@@ -36,11 +37,7 @@ from kschedx.model.cluster.status.missing_facts import MissingFact, missing_fact
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.admission.requirements import (
-    CONFIG_KINDS,
-    RequiredObject,
-    requirements_of,
-)
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot

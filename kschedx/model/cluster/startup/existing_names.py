@@ -18,6 +18,7 @@ from kschedx.model.api.field_paths import Path, field_at, leaves_in
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.api.validation import format_path
@@ -29,7 +30,7 @@ from kschedx.model.cluster.startup.start_obstacles import (
 )
 from kschedx.model.cluster.storage.storage_classes import class_in_place_of
 from kschedx.model.ecosystem.kubelet import likely_intended_memory
-from kschedx.model.snapshot.admission.requirements import RequiredObject, data_keys_in
+from kschedx.model.snapshot.admission.requirements import data_keys_in
 from kschedx.model.snapshot.snapshot import Snapshot
 
 MAY_BE_REFUSED: Final = lazy_compile(

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from kschedx.base.record import Record, cached_property
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodSpec
+from kschedx.model.api.saved_facts import StartSettings
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
@@ -22,7 +23,7 @@ from kschedx.model.cluster.storage.claims import FILESYSTEM
 from kschedx.model.cluster.workloads.ownership import pods_of, template_of, templates_of
 from kschedx.model.cluster.workloads.rollbacks import rolled_back_to
 from kschedx.model.ecosystem.repository_tools import BUILT_IMAGE_PREFIXES
-from kschedx.model.snapshot.admission.start_settings import StartSettings, start_settings_of
+from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
 

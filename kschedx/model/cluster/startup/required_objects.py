@@ -26,6 +26,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.model.api.core import ConfigMap, ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Calendar
@@ -38,7 +39,6 @@ from kschedx.model.cluster.workloads.revisions import revisions_of
 from kschedx.model.cluster.workloads.rollbacks import has_ready_pod
 from kschedx.model.ecosystem.secret_drivers import SECRET_MAKING_DRIVERS
 from kschedx.model.snapshot.admission.requirements import (
-    RequiredObject,
     binary_keys_in,
     data_keys_in,
     items_at,

@@ -17,11 +17,10 @@ from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import printable
 from kschedx.model.api.pod import PodSpec
 from kschedx.model.api.quantity import Quantity, is_quantity, to_whole_units
+from kschedx.model.api.saved_facts import RequiredObject, RunSettings, StartSettings
 from kschedx.model.cluster.status.needs import NeedKind
 from kschedx.model.ecosystem.kubelet import likely_intended_memory
 from kschedx.model.snapshot.admission.pod_security import SAFE_SYSCTLS
-from kschedx.model.snapshot.admission.requirements import RequiredObject
-from kschedx.model.snapshot.admission.start_settings import RunSettings, StartSettings
 
 OS_LABEL: Final = "kubernetes.io/os"
 _SMALLEST_MEMORY_LIMIT: Final = 1 << 20

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple, Self
 from kschedx.base.record import Record, replace
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Container, ContainerStatus, Pod, Waiting
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.storage import (
     SELECTED_NODE,
     PersistentVolumeClaim,
@@ -34,7 +35,6 @@ from kschedx.model.ecosystem.kubelet import (
     SANDBOX_EVENTS,
     VOLUME_EVENTS,
 )
-from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.snapshot import Snapshot
 
 

@@ -13,7 +13,8 @@ from collections.abc import Collection, Iterator
 from typing import Any, Final
 
 from kschedx.model.api.core import ServiceAccount
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.custom_resources import value_at
@@ -32,33 +33,6 @@ _DRIVER_SECRET_PATHS: Final = (
 """The paths in a volume at which storage drivers refer to a Secret with their credentials."""
 _ENV_REFERENCE_PATHS: Final = {"env": "valueFrom.{}KeyRef", "envFrom": "{}Ref"}
 """The path of the reference in an entry of each list. {} stands for "configMap" or "secret"."""
-
-
-class RequiredObject(Struct, frozen=True):
-    """A ConfigMap or Secret that a pod names, and does not mark as optional."""
-
-    kind: str
-    name: str
-    key: str = ""
-    """The key that the pod needs; empty if it only needs the object to exist."""
-    is_for_images: bool = False
-    """Whether this is an image pull Secret. The images may be public or on the node already."""
-    may_be_replaced: bool = False
-    """Whether an edit of a workload from a snapshot file may have removed the reference."""
-
-    @property
-    def may_be_needless(self) -> bool:
-        """Whether the pod might start even without the object."""
-        return self.is_for_images or self.may_be_replaced
-
-    @property
-    def without_key(self) -> "RequiredObject":
-        """A requirement for the same ConfigMap or Secret, but for no particular key."""
-        return RequiredObject(self.kind, self.name)
-
-    def __str__(self) -> str:
-        name = f"{self.kind} {self.name}"
-        return f"the key {self.key} of {name}" if self.key else name
 
 
 def data_keys_in(document: Any) -> list[str]:

@@ -1,19 +1,31 @@
-"""The fields of a pod spec that decide whether and when its pods start, and that `PodSpec` lacks.
+"""Reads the fields of a pod spec that decide whether and when its pods start: `StartSettings`.
 
 They help to predict a rollout: a probe's initial delay makes each new pod take longer, and
-`runAsNonRoot` with user 0 keeps it from starting at all. The classes here mirror parts of a pod
-spec, so that its JSON converts straight into them. They are read for workloads only, since large
-clusters have too many pods.
+`runAsNonRoot` with user 0 keeps it from starting at all. So does a subPathExpr with a variable that
+is not set, or a host name that is too long. `PodSpec` lacks these fields. They are read for
+workloads only, since large clusters have too many pods.
 """
 
-from collections.abc import Collection
-from typing import Any, Final, Self
+import re
+from collections.abc import Collection, Iterator
+from typing import Any, Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.convert import WrongTypeError, convert
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
+from kschedx.model.api.saved_facts import (
+    Mount,
+    PodSetup,
+    StartSettings,
+)
+from kschedx.model.api.schema import Value
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.admission.pod_security import template_in
-from kschedx.model.snapshot.admission.pod_setup import PodSetup, pod_setup_in
+from kschedx.model.snapshot.admission.requirements import (
+    config_map_keys_in_env,
+    items_at,
+    mounts_in,
+)
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
@@ -22,122 +34,25 @@ START_ANNOTATION: Final = "kschedx.io/start"
 
 It is put on manifests, on the templates of simulated writes, and on workloads in snapshot files.
 """
-_NO_SETUP: Final = PodSetup()
-"""The default of `StartSettings.setup`. JSON omits the field only if it is this very object."""
 
 
-class NamedSetting(Struct, frozen=True):
-    """A pod's `os` or one of its sysctls, of which only the name is read."""
+_VARIABLE: Final = r"\$\$|\$\(([^)]*)\)"
+"""Matches a reference such as $(POD_NAME) and captures the name, or matches the escape $$."""
+_SERVICE_VARIABLE: Final = r".*_(SERVICE_HOST|PORT)(_.*)?"
+"""Matches the names of the variables that a kubelet adds for Services."""
+_SUFFIX_LENGTHS: Final = {
+    "CronJob": (15, 15),
+    "DaemonSet": (6, 6),
+    "Deployment": (13, 17),
+    "Pod": (0, 0),
+    "StatefulSet": (2, 4),
+}
+"""The fewest and the most characters that a pod's name adds to its workload's name, by kind.
 
-    name: str = ""
-
-
-class PortAction(Struct, frozen=True):
-    """The port that a probe connects to."""
-
-    port: int | str = 0
-
-
-class Probe(Struct, frozen=True):
-    """A probe, without its path or its command."""
-
-    http_get: PortAction | None = None
-    tcp_socket: PortAction | None = None
-    grpc: PortAction | None = None
-    exec: Struct | None = None
-    initial_delay_seconds: int = 0
-
-    @property
-    def port_by_action(self) -> dict[str, int | str]:
-        """The port that the probe connects to, by the field that has it, such as "httpGet"."""
-        actions = {"httpGet": self.http_get, "tcpSocket": self.tcp_socket, "grpc": self.grpc}
-        return {field: action.port for field, action in actions.items() if action}
-
-
-class RunSettings(Struct, frozen=True):
-    """The user and the sysctls in the security context of a pod or a container."""
-
-    run_as_user: int | None = None
-    run_as_non_root: bool | None = None
-    sysctls: tuple[NamedSetting, ...] = ()
-
-
-class ContainerSettings(Struct, frozen=True):
-    """The probes and the security context of a container."""
-
-    name: str = ""
-    readiness_probe: Probe | None = None
-    startup_probe: Probe | None = None
-    liveness_probe: Probe | None = None
-    security_context: RunSettings | None = None
-
-    @property
-    def probes(self) -> dict[str, Probe]:
-        """The probes that must succeed before the pod is Ready, by their field names in JSON."""
-        probe_by_field = {
-            "startupProbe": self.startup_probe,
-            "readinessProbe": self.readiness_probe,
-        }
-        return {field: probe for field, probe in probe_by_field.items() if probe}
-
-    @property
-    def all_probes(self) -> dict[str, Probe]:
-        """`probes` and the liveness probe, which a snapshot file without `PodLinks` lacks."""
-        return self.probes | ({"livenessProbe": self.liveness_probe} if self.liveness_probe else {})
-
-
-class ReadinessGate(Struct, frozen=True):
-    """A condition that a controller must set before the pod is Ready."""
-
-    condition_type: str = ""
-
-
-class StartSettings(Struct, frozen=True):
-    """The part of a pod spec that decides whether and when its pods become Ready.
-
-    It has only names and numbers, and no command, path or value of a variable.
-    """
-
-    containers: tuple[ContainerSettings, ...] = ()
-    init_containers: tuple[ContainerSettings, ...] = ()
-    security_context: RunSettings | None = None
-    os: NamedSetting | None = None
-    readiness_gates: tuple[ReadinessGate, ...] = ()
-    setup: PodSetup = _NO_SETUP
-    """The mounts, variables and host name. This is derived, and is not a field of a pod spec."""
-
-    @property
-    def without_setup(self) -> Self:
-        """These settings without `setup`, which a snapshot file does not keep."""
-        return replace(self, setup=_NO_SETUP)
-
-    @property
-    def delay_seconds(self) -> int:
-        """The longest initial delay of any probe. All delays count from a container's start."""
-        probes = (probe for container in self.containers for probe in container.probes.values())
-        return max((probe.initial_delay_seconds for probe in probes), default=0)
-
-    @property
-    def stated_settings(self) -> set[object]:
-        """The probes, security contexts, OS and readiness gates that are set, as one set.
-
-        A manifest adds no setting to a stored template if its set is a subset of the template's.
-        """
-        settings: set[object] = set(filter(None, (self.os, *self.readiness_gates)))
-        contexts = [("", self.security_context)]
-        for container in (*self.init_containers, *self.containers):
-            contexts.append((container.name, container.security_context))
-            for field, probe in container.probes.items():
-                settings.add((container.name, field, probe))
-        for container_name, context in contexts:
-            if context not in (None, RunSettings()):
-                settings.add((container_name, context))
-        return settings
-
-    @property
-    def has_probe(self) -> bool:
-        """Whether any container has a startup or readiness probe."""
-        return any(container.probes for container in self.containers)
+For example, a DaemonSet adds a dash and five random characters.
+"""
+_DEFAULT_SUFFIX_LENGTHS: Final = (2, 17)
+"""The range that is assumed for all other kinds."""
 
 
 def start_settings_in(
@@ -152,7 +67,7 @@ def start_settings_in(
     if not isinstance(spec, dict):
         return None
     try:
-        return replace(convert(spec, StartSettings), setup=pod_setup_in(item, spec, mounted))
+        return replace(convert(spec, StartSettings), setup=_pod_setup_in(item, spec, mounted))
     except WrongTypeError:
         return None
 
@@ -162,3 +77,70 @@ def start_settings_of(item: Object, snapshot: Snapshot) -> StartSettings | None:
     if START_ANNOTATION in item.metadata.annotations:
         return decode_annotation(item, START_ANNOTATION, StartSettings)
     return start_settings_in(item, snapshot.original_document(item))
+
+
+def _pod_setup_in(item: Object, spec: Value, mounted: Collection[str] | None) -> PodSetup:
+    """Return the `PodSetup` for `spec`, the pod spec of the pod or workload `item`.
+
+    `mounted` is None if the spec is complete. If only a part of it is known, `mounted` names the
+    volumes that count as mounted although that part may have no mount for them.
+    """
+    mounts = tuple(_mounts(spec, is_whole=mounted is None))
+    mounted_volumes = {*(mounted or ()), *(mount.volume for mount in mounts)}
+    media = []
+    for volume in items_at(spec, "volumes"):
+        name = str(volume.get("name"))
+        medium = value_at(volume, "emptyDir.medium")
+        if medium and name in mounted_volumes:
+            media.append((name, str(medium)))
+    return PodSetup(
+        mounts, tuple(media), config_map_keys_in_env(spec), _host_name_lengths(item, spec)
+    )
+
+
+def _mounts(spec: Value, *, is_whole: bool) -> Iterator[Mount]:
+    """Yield all mounts of a pod spec. `is_whole` says whether the spec has all its fields."""
+    for container, field, mount in mounts_in(spec):
+        expression = str(mount.get("subPathExpr") or "")
+        variables = filter(None, re.findall(_VARIABLE, expression))  # An escape captures "".
+        unset = next((name for name in variables if not _sets_variable(container, name)), "")
+        # The variable may come from a part of the spec that is unknown, from envFrom, or from the
+        # kubelet, which adds variables for Services.
+        has_other_source = (
+            not is_whole or container.get("envFrom") or re.fullmatch(_SERVICE_VARIABLE, unset)
+        )
+        yield Mount(
+            container=str(container.get("name")),
+            volume=str(mount.get("name")),
+            field=field,
+            unset_variable=unset,
+            may_be_set=bool(unset and has_other_source),
+        )
+
+
+def _sets_variable(container: Value, name: str) -> bool:
+    entries = (entry for entry in items_at(container, "env") if entry.get("name") == name)
+    return any(entry.get("value") or entry.get("valueFrom") for entry in entries)
+
+
+def _host_name_lengths(item: Object, spec: Value) -> tuple[int, ...]:
+    """Return the shortest and the longest length of HOST.SUBDOMAIN; empty if the pod uses none.
+
+    Upstream: pkg/kubelet/kubelet_pods.go GeneratePodHostNameAndDomain (v1.35.4).
+    """
+    if not spec.get("setHostnameAsFQDN") or spec.get("hostNetwork"):
+        return ()
+    host: Any = spec.get("hostname")
+    subdomain: Any = spec.get("subdomain")
+    if isinstance(item, Workload) and item.has_ordinals:
+        # The StatefulSet controller overwrites both, with the pod's name and the serviceName.
+        host = ""
+        subdomain = getattr(getattr(item, "spec", None), "service_name", subdomain)
+    if not subdomain:
+        return ()
+    # Without `hostname`, the host is the pod's name: the workload's name plus a suffix.
+    suffix_lengths = (
+        (0, 0) if host else _SUFFIX_LENGTHS.get(item.kind_name, _DEFAULT_SUFFIX_LENGTHS)
+    )
+    base_length = len(f"{host or item.name}.{subdomain}")
+    return tuple(base_length + suffix_length for suffix_length in suffix_lengths)

@@ -21,6 +21,7 @@ from kschedx.model.api.facts import UnknownFields
 from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.release import Release
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.schema import read_generated_table
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.revision import Revision
@@ -36,7 +37,6 @@ from kschedx.model.snapshot.admission.pod_security import (
 )
 from kschedx.model.snapshot.admission.requirements import (
     REQUIRES_ANNOTATION,
-    RequiredObject,
     items_at,
     requirements_in,
     requirements_of,

@@ -15,10 +15,11 @@ from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.release import Release
+from kschedx.model.api.saved_facts import StartSettings
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
-from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, StartSettings
+from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import decode_annotation
 
