@@ -1,0 +1,120 @@
+"""The law that fix 1 mends a broken link, for every broken case of the tests in this folder.
+
+The fix is followed as a user would: its patch is applied, or its commands are run. The change must
+then be OK. Only an address gets a fix in words, as no value of a variable is printed.
+"""
+
+import importlib
+import json
+import re
+from pathlib import Path
+
+import pytest
+import yaml
+
+from kschedx.model.api.json_patch import patched_document
+from tests.changes.detection.links.app import Case, assessment_of
+from tests.input.repository.trees import commit, git, write
+from tests.questions import ask
+
+THEN_OK = "the change is then OK"
+
+
+def _broken_cases():
+    for path in sorted(Path(__file__).parent.glob("test_*.py")):
+        if path != Path(__file__):
+            module = importlib.import_module(f"{__package__}.{path.stem}")
+            for name, case in getattr(module, "CASES", {}).items():
+                if isinstance(case, Case) and case.says:
+                    yield f"{path.stem.removeprefix('test_')}: {name}", case
+
+
+BROKEN = dict(_broken_cases())
+
+
+def links_in(assessment):
+    return [risk for risk in assessment["risks"] if risk["code"] == "broken-link"]
+
+
+def is_for_address(fix):
+    return not fix["replayed"] and re.search("variable|argument", fix["action"])
+
+
+def assert_mended(fix, before, after):
+    """Assert that the change is OK, or that the fix admits a milder risk that no value avoids."""
+    assert fix["replayed"]
+    if THEN_OK in fix["result"]:
+        assert after["verdict"] == "ok", after
+        return
+    text = " ".join(row["text"] for row in fix["rows"])
+    old_messages = [link["message"] for link in links_in(before)]
+    for link in links_in(after):
+        assert link["message"].partition(": ")[0] in text
+        is_milder = link["verdict"] == "caution" and before["verdict"] != "caution"
+        assert is_milder or (link["message"] in old_messages and len(old_messages) > 1)
+
+
+def follow(fix, manifests, file):
+    """Write the manifests with the fix's edits, and return the script that deploys them."""
+    lines = []
+    apply = f"kubectl apply -f {file}"
+    for step in fix["steps"]:
+        if step["command"]:
+            lines.append(step["command"])
+        elif step["wait"]:
+            lines.append(apply)
+        else:
+            wanted = step["target"]["kind"], step["target"]["name"]
+            (index,) = (
+                index
+                for index, each in enumerate(manifests)
+                if (each["kind"], each["metadata"]["name"]) == wanted
+            )
+            manifests[index] = patched_document(manifests[index], step["patch"])
+    file.write_text(yaml.safe_dump_all(manifests))
+    return "\n".join(lines if apply in lines else [*lines, apply])
+
+
+@pytest.mark.parametrize("written", ["all objects", "the changed objects"])
+@pytest.mark.parametrize("name", BROKEN)
+def test_fix_1_of_try_mends_the_link(name, written, tmp_path):
+    case = BROKEN[name]
+    *command, script = case.commands(tmp_path)["try"]
+    left_out = list(yaml.safe_load_all(case.base)) if written == "the changed objects" else []
+    manifests = [each for each in yaml.safe_load_all(case.new) if each and each not in left_out]
+    if not manifests:
+        return  # the case only removes an object, which `kubectl apply` does not do
+    file = tmp_path / "new.yaml"
+    file.write_text(yaml.safe_dump_all(manifests))
+
+    report = json.loads(ask(*command, "-o", "json", script).out)
+    if not links_in(report["assessment"]):
+        return  # likewise
+    fix = report["fixes"][0]
+    if is_for_address(fix):
+        assert not any(step["patch"] or step["command"] for step in fix["steps"])
+        return
+    after = assessment_of(*command, follow(fix, manifests, file))
+
+    assert_mended(fix, report["assessment"], after)
+
+
+@pytest.mark.parametrize("name", BROKEN)
+def test_the_patch_of_check_applies_and_mends_the_link(name, tmp_path, monkeypatch):
+    case = BROKEN[name]
+    monkeypatch.chdir(tmp_path)
+    commit({"app.yaml": case.base})
+    write({"app.yaml": case.new})
+    command = "check", ".", "--no-config", "--no-cluster", "--base-ref", "HEAD"
+
+    report = json.loads(ask(*command, "-o", "json").out)
+    findings = [each for each in report["findings"] if each["rule"] == "broken-link"]
+    fixes = [finding["fixes"][0] for finding in findings]
+    patch = ask(*command, "--diff")
+    if all(map(is_for_address, fixes)):
+        assert not patch.out
+        return
+    assert patch.out, patch.err
+    git("apply", text=patch.out)
+
+    assert_mended(fixes[0], report["assessment"], assessment_of(*command))
