@@ -25,6 +25,7 @@ from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
+from kschedx.model.api.facts import ManifestGap
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import to_whole_units
 from kschedx.model.api.schema import Value
@@ -43,11 +44,6 @@ from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
 from kschedx.replay.apiserver.objects.version import NO_VERSION
 from kschedx.replay.apiserver.write import Stored, Write
 
-PARTIAL_ANNOTATION: Final = "kschedx.io/partial"
-"""The annotation that marks an incomplete manifest, which has only a name and its data's keys.
-
-kschedx generates such a manifest for a command like `kubectl create secret`.
-"""
 _DEFAULT_NODE_PORTS: Final = range(30000, 32768)
 """The default of the API server's --service-node-port-range."""
 
@@ -91,9 +87,8 @@ class WriteManifests(ChangingCommand, kw_only=True):
                 subject=Objection.GENERATED_NAME.of(),
             )
         named = self._with_namespace(named, server)
-        manifest = dict(named.manifest or {})
         creates = self.kubectl_verb is Verb.CREATE
-        if is_outline(manifest) or (not creates and is_partial_copy(manifest)):
+        if is_outline(named) or (not creates and is_partial_copy(named)):
             problem = f"the input lacks some fields of {named.object_name}"
             raise UndecidedError(
                 problem,
@@ -110,7 +105,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
                 subject=Objection.EXISTS.of(named.object_name),
             )
 
-        if PARTIAL_ANNOTATION in (value_at(named.manifest, "metadata.annotations") or ()):
+        if named.facts.gap is ManifestGap.VALUES_OF_DATA:
             # An incomplete manifest can be neither validated nor compared.
             server.known.forget(named.object_name)
             write: Write = Stored(NO_VERSION, NO_VERSION, named)
@@ -203,7 +198,7 @@ def _unchecked_security_level(named: RequestedObject, write: Write, server: Scri
 
     The level may have been raised since the original was created. The result is empty otherwise.
     """
-    if not is_partial_copy(named.manifest) or TRAITS_ANNOTATION in write.item.metadata.annotations:
+    if not is_partial_copy(named) or TRAITS_ANNOTATION in write.item.metadata.annotations:
         return ""
     level = SecurityLevel.of(write.name.namespace, server.snapshot, server.release)
     return level.name if level else ""

@@ -10,6 +10,7 @@ that stand for a change.
 
 from __future__ import annotations
 
+import enum
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import Record
@@ -35,6 +36,17 @@ class Undecodable:
     """A type of field that msgspec refuses to fill from JSON or YAML, and does not look into."""
 
     __slots__ = ()
+
+
+class ManifestGap(enum.Enum):
+    """What a manifest lacks that kschedx has made in place of a command's output."""
+
+    VALUES_OF_DATA = enum.auto()
+    """All but its name and the keys of its data, as for `kubectl create secret`."""
+    UNREAD_FIELDS = enum.auto()
+    """The fields that the input lacks of the pod or workload of which it is a copy."""
+    VALUES_OF_SPEC = enum.auto()
+    """The values in its spec: it is the outline of a last applied manifest."""
 
 
 class RestoredRevision(Record):
@@ -116,6 +128,8 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
     has_unknown_driver: bool = False
     """Whether the provisioner of a simulated volume may or may not be a CSI driver."""
     unknown_fields: UnknownFields | None = None
+    gap: ManifestGap | None = None
+    """What the manifest of a request lacks. A stored object has no gap."""
 
     @property
     def of_revision(self) -> ObjectFacts:

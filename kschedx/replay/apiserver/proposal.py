@@ -8,7 +8,7 @@ from typing import Self
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload, runs_to_completion
@@ -108,8 +108,10 @@ class Proposal(Record, kw_only=True):
             return self
         if old is None:
             new = typed_with_defaults(self.after.document, kind, release)
-            # A partial copy brings the annotations for its unread fields along.
-            if self.known_fields is not Knowledge.SNAPSHOT_ONLY:
+            if self.known_fields is Knowledge.SNAPSHOT_ONLY:
+                # A partial copy brings the facts about its unread fields along.
+                new = with_facts(new, self.requested_object.facts, gap=None)
+            else:
                 new = with_unread_fields(new, self.after.document)
                 new = with_pod_links(new, self.after.document)
             return replace(self, after=replace(self.after, typed_object=new))

@@ -65,7 +65,7 @@ from kschedx.replay.apiserver.objects.documents import (
 )
 from kschedx.replay.apiserver.objects.known import KnownObjects
 from kschedx.replay.apiserver.objects.named import RequestedObject
-from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy, without_copy_mark
+from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
 from kschedx.replay.apiserver.objects.revisions import Revisions
 from kschedx.replay.apiserver.objects.rollout_intent import NO_INTENT, RolloutIntent
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
@@ -369,7 +369,7 @@ class Server:
         name = named.object_name
         checked = replace(named, manifest=manifest)
         stored = self._find(checked)
-        if stored.typed_object is None and (is_partial_copy(manifest) or name in self._orphaned):
+        if stored.typed_object is None and (is_partial_copy(named) or name in self._orphaned):
             return self._create_copy_or_successor(named, validation, manifest, method)
         owners = self._owners(checked)
         if stored.document and last is None:
@@ -418,8 +418,8 @@ class Server:
         update of the deleted workload, but validated like a new object.
         """
         deleted = self._orphaned.get(named.object_name)
-        if is_partial_copy(manifest):
-            after = Version(None, without_copy_mark(dict(manifest)), Knowledge.SNAPSHOT_ONLY)
+        if is_partial_copy(named):
+            after = Version(None, dict(manifest), Knowledge.SNAPSHOT_ONLY)
             as_new = Proposal(
                 requested_object=replace(named, manifest=None), after=after, method=method
             )

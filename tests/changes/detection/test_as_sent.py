@@ -8,7 +8,7 @@ import json
 import pytest
 
 from kschedx.changes.deploy.kubectl.flags import parse_call
-from kschedx.changes.deploy.kubectl.generators import printed_manifest
+from kschedx.changes.deploy.kubectl.generators import generate_object
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from tests.changes.detection.manifests import (
     CLUSTER,
@@ -193,7 +193,7 @@ def test_recreating_a_pod_without_a_controller_is_enough_for_a_fixed_field(tmp_p
     ],
 )
 def test_create_service_sends_what_kubectl_prints(words, spec):
-    made = printed_manifest(parse_call(f"create service {words}".split()))["spec"]
+    made = generate_object(parse_call(f"create service {words}".split())).manifest["spec"]
 
     assert [port.pop("protocol") for port in made.get("ports", ())] in ([], ["TCP"])
     assert made == spec | {"selector": {"app": "a"}}

@@ -24,6 +24,8 @@ from kschedx.changes.deploy.kubectl.last_applied import last_applied_manifest
 from kschedx.changes.deploy.kubectl.query import Query, require_simulated_kind
 from kschedx.changes.deploy.kubectl.reader import parse_yaml
 from kschedx.changes.deploy.selection import parse_selection
+from kschedx.changes.deploy.shell import PipedManifest
+from kschedx.model.api.facts import NO_FACTS
 from kschedx.replay.apiserver.objects.documents import containers_in, pod_spec_in
 from kschedx.replay.apiserver.objects.partial_copies import as_partial_copy
 from kschedx.replay.apiserver.objects.version import Knowledge
@@ -54,7 +56,7 @@ class PatchedCopy(Record):
             metadata["namespace"] = selection.namespace
         return json.dumps({"apiVersion": kind.api_version, "kind": kind.kind, "metadata": metadata})
 
-    def manifest(self, server: Server) -> str:
+    def manifest(self, server: Server) -> PipedManifest:
         """Return what the pipe prints.
 
         Raises RefusedError if kubectl fails, and UnreadableError if a patch needs a field that the
@@ -63,22 +65,24 @@ class PatchedCopy(Record):
         (item,) = self.query.find(self.query.selection.requested_objects[0], server.snapshot)
         try:
             if self.is_last_applied:
-                document = copy.deepcopy(last_applied_manifest(item, server))
+                document, facts = last_applied_manifest(item, server)
+                document = copy.deepcopy(document)
             else:
                 document = server.document(item)
+                facts = NO_FACTS
             for patch in self.patches:
                 document = patch(document, item, server)
         except UndecidedError as error:
             raise UnreadableError(error.doubt.message, _ASK_LIVE) from None
         if self.is_last_applied:
-            return json.dumps(document)
+            return PipedManifest(json.dumps(document), facts)
         stored = server.document(item)
         # Every stored container has an image, so its absence shows that the input was cut down.
         has_images = all(container.get("image") for container in containers_in(stored))
         is_complete = has_images and server.known_fields_of(item) is Knowledge.WHOLE
         if pod_spec_in(stored) and not is_complete:
-            document = as_partial_copy(item, stored, document, server.snapshot)
-        return json.dumps(document)
+            document, facts = as_partial_copy(item, stored, document, server.snapshot)
+        return PipedManifest(json.dumps(document), facts)
 
 
 def parse_copy(get: Sequence[str], patches: Sequence[Sequence[str]]) -> PatchedCopy:

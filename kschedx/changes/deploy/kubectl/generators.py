@@ -7,6 +7,7 @@ keys are built, and never the values.
 Upstream: kubectl pkg/cmd/create (v0.35.4).
 """
 
+import json
 from collections.abc import Callable, Mapping
 from typing import Final
 
@@ -16,7 +17,8 @@ from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl.edits import amounts_in
 from kschedx.changes.deploy.kubectl.flags import STRICTLY_PARSED_VERBS, KubectlCall
 from kschedx.changes.deploy.selection import kind_named
-from kschedx.changes.deploy.write_manifests import PARTIAL_ANNOTATION
+from kschedx.changes.deploy.shell import PipedManifest
+from kschedx.model.api.facts import ManifestGap, ObjectFacts
 from kschedx.model.api.schema import Value
 from kschedx.model.api.selectors import IN, parse_selector_text
 from kschedx.model.snapshot.kinds import parse_kind
@@ -56,7 +58,7 @@ def generate_object(call: KubectlCall) -> RequestedObject:
     return RequestedObject(kind, name, manifest=manifest)
 
 
-def printed_manifest(call: KubectlCall) -> Value:
+def printed_manifest(call: KubectlCall) -> PipedManifest:
     """Return what `kubectl create KIND NAME --dry-run=client -o yaml` prints. Raises UsageError."""
     named = generate_object(call)
     kind = named.kind
@@ -65,7 +67,8 @@ def printed_manifest(call: KubectlCall) -> Value:
     metadata = {**fields.get("metadata", {}), "name": named.name}
     if namespace := call.flag_text("namespace"):
         metadata["namespace"] = namespace
-    return {"apiVersion": version, "kind": kind.name, **fields, "metadata": metadata}
+    manifest = {"apiVersion": version, "kind": kind.name, **fields, "metadata": metadata}
+    return PipedManifest(json.dumps(manifest), named.facts)
 
 
 def _partial_object(call: KubectlCall) -> RequestedObject:
@@ -83,10 +86,9 @@ def _partial_object(call: KubectlCall) -> RequestedObject:
         return RequestedObject(kind, name, manifest=_binding(call, kind.name, name))
 
     keys.extend(_keys_in_flags(call))
-    metadata = {"name": name, "annotations": {PARTIAL_ANNOTATION: "true"}}
-    return RequestedObject(
-        kind, name, manifest={"metadata": metadata, "data": dict.fromkeys(keys, "")}
-    )
+    manifest = {"metadata": {"name": name}, "data": dict.fromkeys(keys, "")}
+    facts = ObjectFacts(gap=ManifestGap.VALUES_OF_DATA)
+    return RequestedObject(kind, name, manifest=manifest, facts=facts)
 
 
 def _keys_in_flags(call: KubectlCall) -> list[str]:

@@ -17,6 +17,7 @@ from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
+from kschedx.model.api.facts import NO_FACTS, ManifestGap, ObjectFacts
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.cluster.wording.references import ObjectName
@@ -28,12 +29,12 @@ from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.server import Server
 
-_OUTLINE_MARK: Final = "kschedx.io/outline"
-"""The top-level key that marks an outline, and the value of each field in its spec."""
+_UNREAD_VALUE: Final = "not read"
+"""The value of each field in the spec of an outline."""
 
 
-def last_applied_manifest(item: Object, server: Server) -> Value:
-    """Return the manifest that kubectl has applied last, or its outline.
+def last_applied_manifest(item: Object, server: Server) -> tuple[Value, ObjectFacts]:
+    """Return the manifest that kubectl has applied last or its outline, and the facts about it.
 
     Raises RefusedError if the object has none, and UndecidedError if that is not known.
     """
@@ -41,7 +42,7 @@ def last_applied_manifest(item: Object, server: Server) -> Value:
     known = server.known.version_of(item)
     owners = server.known.field_owners(name, known)
     if manifest := server.known.last_manifest(name, known, KUBECTL, owners):
-        return manifest
+        return manifest, NO_FACTS
     if known.known_fields is Knowledge.WHOLE:
         raise RefusedError(
             f"{name} has no last applied manifest", subject=Objection.NO_LAST_APPLIED.of(name)
@@ -54,18 +55,18 @@ def last_applied_manifest(item: Object, server: Server) -> Value:
         problem = f"the input lacks the last applied manifest of {name}"
         raise UndecidedError(problem, DoubtCode.NOT_READ, subject=Uncertainty.LAST_APPLIED.of(name))
     kind = BY_TYPE[type(item)]
-    return {
+    outline = {
         "apiVersion": kind.api_version,
         "kind": kind.kind,
         "metadata": {"name": item.name, "namespace": item.namespace},
-        "spec": {field.removeprefix("f:"): _OUTLINE_MARK for field in owners.own},
-        _OUTLINE_MARK: True,
+        "spec": {field.removeprefix("f:"): _UNREAD_VALUE for field in owners.own},
     }
+    return outline, ObjectFacts(gap=ManifestGap.VALUES_OF_SPEC)
 
 
-def is_outline(manifest: Value) -> bool:
-    """Return whether a manifest stands for one whose values the input lacks."""
-    return _OUTLINE_MARK in manifest
+def is_outline(named: RequestedObject) -> bool:
+    """Return whether the manifest of a request stands for one whose values the input lacks."""
+    return named.facts.gap is ManifestGap.VALUES_OF_SPEC
 
 
 class SetLastApplied(ChangingCommand, kw_only=True):
@@ -78,7 +79,7 @@ class SetLastApplied(ChangingCommand, kw_only=True):
         for item in self._find(named, kind, server):
             request.found_objects.append(item)
             name = ObjectName.of(item)
-            earlier = last_applied_manifest(item, server)
+            earlier, _ = last_applied_manifest(item, server)
             owners = server.known.field_owners(name, server.known.version_of(item))
             if owners.server_side or applying_tool(owners).remembers_releases:
                 raise UndecidedError(
@@ -86,7 +87,7 @@ class SetLastApplied(ChangingCommand, kw_only=True):
                     subject=Uncertainty.EARLIER_WRITER.of(name),
                 )
             server.with_set_last_applied.add(name)
-            if is_outline(manifest):
+            if is_outline(named):
                 server.known.disown(name, _removed_spec_fields(earlier, manifest, name))
             else:
                 server.known.remember_manifest(name, KUBECTL, manifest)

@@ -43,6 +43,7 @@ from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.programs import kubectl_arguments, program_of
 from kschedx.changes.deploy.write_manifests import DiffCommand, WriteManifests
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
+from kschedx.model.api.facts import NO_FACTS
 from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_text
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.yaml_values import YamlDocument, documents
@@ -53,6 +54,7 @@ from kschedx.replay.apiserver.objects.named import ManifestFile, RequestedObject
 ReadFile = Callable[[str, bool], Iterable[ManifestFile]]
 """A function that returns the files at a path. Its second argument says to include subfolders."""
 
+_STDIN_PATHS: Final = ("-", "/dev/stdin")
 _EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.ParsedEdit]]] = {
     "annotate": edits.label_or_annotate,
     "cordon": edits.cordon,
@@ -261,8 +263,12 @@ class _Reader(Record):
             return
         for path in paths.split(","):
             objects: list[RequestedObject] = []
+            facts = self.line.stdin_facts if path in _STDIN_PATHS else NO_FACTS
             for document, file in self._documents_at(path):
-                objects.extend(replace(named, file=file) for named in objects_in_document(document))
+                objects.extend(
+                    replace(named, file=file, facts=facts)
+                    for named in objects_in_document(document)
+                )
             if not objects:
                 raise UnreadableError("a file after -f has no objects")
             yield from objects
@@ -273,7 +279,7 @@ class _Reader(Record):
             raise UnreadableError("a file's name cannot come from kubectl get", "write it out")
         if "://" in path:
             raise UnreadableError("kschedx reads no URL", "download the file first")
-        if path in ("-", "/dev/stdin") and self.line.stdin is not None:
+        if path in _STDIN_PATHS and self.line.stdin is not None:
             files: Iterable[ManifestFile] = [ManifestFile("the here-document", self.line.stdin)]
         else:
             files = self.readers.file(path, self.call.is_set("recursive"))

@@ -5,7 +5,17 @@ the words of one command such as `kubectl scale deploy/web --replicas=3`. Start 
 `grammar.py` parses the text, and `interpreter.py` expands it.
 """
 
-from kschedx.base.record import Record
+from typing import Self
+
+from kschedx.base.record import Record, replace
+from kschedx.model.api.facts import NO_FACTS, ObjectFacts
+
+
+class PipedManifest(Record):
+    """A manifest that a command prints into a pipe, with what kschedx knows beside its text."""
+
+    text: str
+    facts: ObjectFacts = NO_FACTS
 
 
 class Line(Record):
@@ -16,3 +26,9 @@ class Line(Record):
     words: tuple[str, ...]
     stdin: str | None = None
     """The text of the command's here-document or of the pipe before it; None if it has neither."""
+    stdin_facts: ObjectFacts = NO_FACTS
+    """The facts about the manifest in `stdin`, if kschedx has made it."""
+
+    def reading(self, manifest: PipedManifest) -> Self:
+        """Return the command with a manifest on its standard input."""
+        return replace(self, stdin=manifest.text, stdin_facts=manifest.facts)

@@ -292,8 +292,10 @@ class Interpreter:
         manifest = None
         if not has_unknown_value(first):
             manifest = self._session.attempt(self._session.printed_manifest, first)
-        # `UNKNOWN` stands for text that could not be read, which has been refused already.
-        return self._session.run(replace(last, stdin=manifest or UNKNOWN))
+        if manifest is None or not manifest.text:
+            # `UNKNOWN` stands for text that could not be read, which has been refused already.
+            return self._session.run(replace(last, stdin=UNKNOWN))
+        return self._session.run(last.reading(manifest))
 
     def _run_display_pipe(self, first: Line, filters: Sequence[Line]) -> _Success:
         """Run a pipe such as `kubectl get pods | grep web`, whose `filters` only show text."""

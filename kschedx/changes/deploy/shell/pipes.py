@@ -6,7 +6,6 @@
 - With a copy of an object: `kubectl get ... | kubectl patch --local ... | kubectl replace -f -`.
 """
 
-import json
 import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
@@ -21,7 +20,7 @@ from kschedx.changes.deploy.kubectl.flags import (
     parse_flags,
 )
 from kschedx.changes.deploy.kubectl.generators import printed_manifest
-from kschedx.changes.deploy.shell import Line
+from kschedx.changes.deploy.shell import Line, PipedManifest
 from kschedx.changes.deploy.shell.limits import LimitedCounter
 from kschedx.changes.deploy.shell.programs import (
     SUPPORTED_PROGRAMS,
@@ -121,14 +120,14 @@ def require_other_files(words: Sequence[str], saved_files: Collection[str]) -> N
         raise ShellError(problem, "leave out the command that saves the file")
 
 
-def piped_manifest(words: Sequence[str]) -> str:
+def piped_manifest(words: Sequence[str]) -> PipedManifest:
     """Return what `kubectl create KIND --dry-run=client -o yaml` or `printf %s TEXT` prints.
 
     Raises a UsageError, such as ShellError, for any other command or one that cannot be read.
     """
     match words:
         case ["printf", "%s", text]:
-            return text
+            return PipedManifest(text)
     arguments = kubectl_arguments(words)
     if arguments is None:
         raise unsupported_program_error(words, "before a pipe", _MANIFEST_INSTEAD)
@@ -139,4 +138,4 @@ def piped_manifest(words: Sequence[str]) -> str:
     if not (call.verb.startswith("create ") and is_printed) or copies_cluster_object:
         problem = "a pipe into kubectl is read only after get, or create --dry-run=client -o yaml"
         raise ShellError(problem, _MANIFEST_INSTEAD)
-    return json.dumps(printed_manifest(call))
+    return printed_manifest(call)

@@ -24,7 +24,7 @@ from kschedx.changes.deploy.kubectl.revision_wait import (
     parse_revision_wait,
 )
 from kschedx.changes.deploy.request import Request
-from kschedx.changes.deploy.shell import Line
+from kschedx.changes.deploy.shell import Line, PipedManifest
 from kschedx.changes.deploy.shell.limits import MAX_COMMANDS, LimitedCounter
 from kschedx.changes.deploy.shell.lines import LineReader
 from kschedx.changes.deploy.shell.pipes import piped_manifest
@@ -107,7 +107,7 @@ class ShellSession:
             return query.sample(), all(map(self._carry_out, commands))
         return self._answer_query(query, line.number)
 
-    def printed_manifest(self, line: Line) -> str:
+    def printed_manifest(self, line: Line) -> PipedManifest:
         """Return what a `kubectl create --dry-run` before a pipe prints. Raises KschedxError."""
         program, *arguments = line.words or ("",)
         return piped_manifest((program, *self._lines.default_arguments(line), *arguments))
@@ -135,7 +135,7 @@ class ShellSession:
         except KschedxError as error:
             self._refuse(error)
             return True
-        return self.run(replace(last, stdin=manifest))
+        return self.run(last.reading(manifest))
 
     def run_revision_wait(self, get: Line, grep: Line, body: Line) -> None:
         """Run `while get | grep; do body; done`. Raises ShellError for any other use of `while`."""

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple, Self
 
 from kschedx.base.record import Record, replace
+from kschedx.model.api.facts import NO_FACTS, ObjectFacts
 from kschedx.model.api.meta import Object
 from kschedx.model.api.release import NEWEST_MINOR
 from kschedx.model.api.schema import Schema, schema_of
@@ -65,6 +66,8 @@ class RequestedObject(Record):
     file: ManifestFile | None = None
     earlier_run: Mapping[str, Any] | None = None
     """For a hook that is created anew, its manifest in the last deploy; None if there is none."""
+    facts: ObjectFacts = NO_FACTS
+    """What kschedx knows beside the manifest, if it has made that itself."""
 
     def __repr__(self) -> str:
         """Show no manifest, which may hold secrets."""

@@ -6,8 +6,7 @@ unchanged. So the server takes such a manifest as it takes an edit: it validates
 that it sees, and keeps what kschedx's annotations say about the others.
 """
 
-from typing import Final
-
+from kschedx.model.api.facts import ManifestGap, ObjectFacts
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.pod_security import TRAITS_ANNOTATION
@@ -18,12 +17,13 @@ from kschedx.model.snapshot.admission.unread_fields import (
 )
 from kschedx.model.snapshot.snapshot import Snapshot, without_annotations
 from kschedx.replay.apiserver.objects.documents import metadata_of
+from kschedx.replay.apiserver.objects.named import RequestedObject
 
-_PARTIAL_COPY_ANNOTATION: Final = "kschedx.io/partial-copy"
 
-
-def as_partial_copy(item: Object, before: Value, after: Value, cluster: Snapshot) -> Value:
-    """Return the manifest `after`, marked as a partial copy of the stored object `item`.
+def as_partial_copy(
+    item: Object, before: Value, after: Value, cluster: Snapshot
+) -> tuple[Value, ObjectFacts]:
+    """Return the manifest `after` with its facts as a partial copy of the stored object `item`.
 
     `before` is what is known of `item` as plain values, and `after` is the same with its patches.
     """
@@ -40,18 +40,12 @@ def as_partial_copy(item: Object, before: Value, after: Value, cluster: Snapshot
     annotations = {
         **metadata_of(after).metadata.annotations,
         **unread_fields,
-        _PARTIAL_COPY_ANNOTATION: "true",
     }
-    return after | {"metadata": (after.get("metadata") or {}) | {"annotations": annotations}}
+    return after | {
+        "metadata": (after.get("metadata") or {}) | {"annotations": annotations}
+    }, ObjectFacts(gap=ManifestGap.UNREAD_FIELDS)
 
 
-def is_partial_copy(manifest: object) -> bool:
-    """Return whether `as_partial_copy` has made this manifest."""
-    return _PARTIAL_COPY_ANNOTATION in metadata_of(manifest).metadata.annotations
-
-
-def without_copy_mark(manifest: Value) -> Value:
-    """Return a partial copy as it is stored. A later manifest of that object is not partial."""
-    annotations = dict(metadata_of(manifest).metadata.annotations)
-    del annotations[_PARTIAL_COPY_ANNOTATION]
-    return manifest | {"metadata": manifest["metadata"] | {"annotations": annotations}}
+def is_partial_copy(named: RequestedObject) -> bool:
+    """Return whether `as_partial_copy` has made the manifest of a request."""
+    return named.facts.gap is ManifestGap.UNREAD_FIELDS
