@@ -12,7 +12,6 @@ kind says which way applies. `named` is an object as a command names it. Its kin
 kschedx has a Python type for it, and else an `OtherKind`.
 """
 
-import copy
 from collections.abc import Callable, Iterator, Sequence
 
 from kschedx.base.errors import KschedxError
@@ -26,7 +25,7 @@ from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, role_in_script
 from kschedx.changes.deploy.kubectl.default_flags import DefaultFlags
 from kschedx.changes.deploy.kubectl.edits import Edit, RolloutEdit
-from kschedx.changes.deploy.link_ends import typed_link_end
+from kschedx.changes.deploy.link_ends import document_of_link_end, typed_link_end
 from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
@@ -39,7 +38,6 @@ from kschedx.model.api.core import Service, ServiceAccount
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.node import Node
-from kschedx.model.api.schema import Value
 from kschedx.model.api.selectors import EVERYTHING
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Seconds
@@ -445,16 +443,10 @@ class EditObjects(ChangingCommand, kw_only=True):
             request.written_configs[address] = contents_after_patch(self.patch, before)
         for item in self._find_link_ends(named, server):
             name = ObjectName.of(item)
-            document = self.edit(_document_of_link_end(item, server), item, server)
+            document = self.edit(document_of_link_end(item, server), item, server)
             request.link_ends[name] = typed_link_end(name, server.corrected(name, document))
         request.untracked_writes.append(write)
         request.doubts.extend(FieldTreatments(write, server.initial).doubts())
-
-
-def _document_of_link_end(item: Object, server: ScriptServer) -> Value:
-    """Return a copy of an object of `LINK_ENDS` as plain values, with all fields that are known."""
-    whole = server.known.version_of_untyped(ObjectName.of(item)).document
-    return copy.deepcopy(whole) or server.known.snapshot_version_of(item).document
 
 
 class StoreObjects(ChangingCommand, kw_only=True):

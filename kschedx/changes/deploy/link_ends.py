@@ -5,14 +5,17 @@ other untracked kind. Afterwards, their typed forms are brought up to date in th
 links can then be compared in the cluster before and after the change.
 """
 
+import copy
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from kschedx.input.files.link_ends import as_link_end
 from kschedx.model.api.meta import Object
+from kschedx.model.api.schema import Value
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import Deleted, Refused, Write
 
 LinkEndChanges = Mapping[ObjectName, Object | None]
@@ -24,6 +27,12 @@ def typed_link_end(name: ObjectName, document: Any) -> Object | None:
     if not document or not isinstance(document, dict):
         return None
     return as_link_end(LINK_END_BY_NAME[name.kind], document, name.namespace)
+
+
+def document_of_link_end(item: Object, server: Server) -> Value:
+    """Return a copy of an object of `LINK_ENDS` as plain values, with all fields that are known."""
+    whole = server.known.version_of_untyped(ObjectName.of(item)).document
+    return copy.deepcopy(whole) or server.known.snapshot_version_of(item).document
 
 
 def changes_by_writes(writes: Iterable[Write]) -> Iterator[tuple[ObjectName, Object | None]]:

@@ -13,6 +13,8 @@ from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.kubectl.diffs import Diff, diff_of, source_row
 from kschedx.advice.trials.as_printed import PAUSE_SECONDS
 from kschedx.base.record import Record, replace
+from kschedx.changes.deploy.accounting import without_api_group
+from kschedx.changes.deploy.link_ends import document_of_link_end
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.simulated import ScriptRun
 from kschedx.changes.detection.result import ChangeResult
@@ -26,9 +28,12 @@ from kschedx.model.cluster.wording.printed_commands import patch_command
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.managed_by import managed_by
 from kschedx.model.cluster.workloads.operators import find_object, operator_of
+from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
 from kschedx.replay.apiserver.server import Server
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Stored, Write
 from kschedx.rows.row import Label, Row
 
 _FIELD_MANAGER: Final = "kubectl-patch"
@@ -50,12 +55,11 @@ class ObjectPatch(Record):
     @classmethod
     def of(cls, values: Sequence[FieldValue], result: ChangeResult) -> Self | None:
         """Create the patch with these values of one object; None if it would change nothing."""
-        item = find_object(ObjectIdentity(*values[0].object.as_tuple), result.before)
-        if item is None:
+        stored = stored_version(values[0].object, result)
+        if stored.typed_object is None:
             return None
-        old_document = Server(result.before, result.control_plane.server).document(item)
-        new_document = with_values(old_document, values)
-        return cls(item, old_document, new_document) if new_document != old_document else None
+        patch = cls(stored.typed_object, stored.document, with_values(stored.document, values))
+        return patch if patch.operations and patch.command else None
 
     @property
     def name(self) -> ObjectName:
@@ -82,7 +86,7 @@ class ObjectPatch(Record):
 
     @property
     def diff(self) -> Diff:
-        return diff_of(f"{self.name.kind} {self.name.name}", self.old_document, self.new_document)
+        return diff_of(heading_of(self.name), self.old_document, self.new_document)
 
     def complete_step(self, step: Step, cluster: Snapshot) -> Step:
         """Return `step` with this patch.
@@ -103,21 +107,20 @@ class ObjectPatch(Record):
 
     def rows(self, cluster: Snapshot) -> Iterator[Row]:
         """Yield where to make the change so that it lasts, and what it costs."""
+        name = without_api_group(self.name)
         operated = operator_of(self.item)
         source = managed_by(self.item, cluster)
         if operated:
-            where = f"change custom resource {operated}, which manages the {self.name.kind}"
+            where = f"change custom resource {operated}, which manages the {name.kind}"
             yield Row(Label.IN_GIT, where)
         elif source:
             yield source_row(source)
         repeats_command = not (operated or source or cluster.invented_node_count)
         yield replace(self.diff.row, is_detail=repeats_command)
         if self.follows_change:
-            yield Row(
-                Label.HARM, f"the risk lasts from your change until {self.name} is changed too"
-            )
+            yield Row(Label.HARM, f"the risk lasts from your change until {name} is changed too")
         if isinstance(self.item, Workload):
-            yield Row(Label.HARM, f"starts a rollout of {self.name}")
+            yield Row(Label.HARM, f"starts a rollout of {name}")
 
 
 class CompleteChange(CorrectChange):
@@ -130,6 +133,11 @@ class CompleteChange(CorrectChange):
         return hash(self.clause)  # a document has no hash
 
 
+def heading_of(name: ObjectName) -> str:
+    """Return the name of an object as the heading of a diff has it, such as "HTTPRoute store"."""
+    return f"{without_api_group(name).kind} {name.name}"
+
+
 def patches_of(edit: Edit) -> tuple[ObjectPatch, ...]:
     """Return the patches that an edit makes beside the user's change; usually none."""
     return edit.patches if isinstance(edit, CompleteChange) else ()
@@ -138,6 +146,17 @@ def patches_of(edit: Edit) -> tuple[ObjectPatch, ...]:
 def rows_on_patches(patches: Sequence[ObjectPatch], cluster: Snapshot) -> tuple[Row, ...]:
     """Return the rows of all patches, each once."""
     return tuple(dict.fromkeys(row for patch in patches for row in patch.rows(cluster)))
+
+
+def stored_version(name: ObjectName, result: ChangeResult) -> Version:
+    """Return an object as the cluster has it before the change; NO_VERSION if it is not known."""
+    cluster = result.before
+    server = Server(cluster, result.control_plane.server)
+    if link_end := LINK_END_BY_NAME.get(name.kind):
+        item = cluster.get(link_end.type, link_end.key(name.name, name.namespace))
+        return Version(item, document_of_link_end(item, server)) if item else NO_VERSION
+    item = find_object(ObjectIdentity(*name.as_tuple), cluster)
+    return Version(item, server.document(item)) if item else NO_VERSION
 
 
 def with_values(document: Any, values: Sequence[FieldValue]) -> Any:
@@ -160,4 +179,11 @@ def script_with_patches(script: ScriptRun, patches: Sequence[ObjectPatch]) -> Sc
 
 def send_patches(patches: Sequence[ObjectPatch], server: Server) -> list[Write]:
     """Make the patches in a simulated API server, and return its answers."""
-    return [server.update(patch.item, patch.new_document, _FIELD_MANAGER) for patch in patches]
+    writes: list[Write] = []
+    for patch in patches:
+        if patch.name.kind in LINK_END_BY_NAME:  # the server does not track these kinds
+            old, new = Version(None, patch.old_document), Version(None, patch.new_document)
+            writes.append(Stored(old, new, RequestedObject.of(patch.item)))
+        else:
+            writes.append(server.update(patch.item, patch.new_document, _FIELD_MANAGER))
+    return writes

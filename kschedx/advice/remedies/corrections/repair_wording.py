@@ -16,13 +16,16 @@ from kschedx.advice.kubectl.diffs import Diff, diff_of
 from kschedx.advice.remedies.corrections.object_patches import (
     CompleteChange,
     ObjectPatch,
+    heading_of,
     rows_on_patches,
+    stored_version,
     with_values,
 )
 from kschedx.advice.remedies.corrections.wording import rollout_outcome, with_result_rows
 from kschedx.advice.trial import Proof, Trial
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import capitalized, format_count, join_few_names
+from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.changes.verdicts.risk import Issue, RiskCode
@@ -61,19 +64,19 @@ class RequestEdit(Record):
 
     @property
     def documents(self) -> tuple[Any, Any]:
-        """What the request writes, without and with the values."""
-        document = self.manifest or self.write.after.document
-        return document, with_values(document, self.values)
+        """The manifest without and with the values."""
+        return self.manifest, with_values(self.manifest, self.values)
 
     @property
     def diff(self) -> Diff:
-        return diff_of(f"{self.write.name.kind} {self.write.name.name}", *self.documents)
+        return diff_of(heading_of(self.write.name), *self.documents)
 
     @property
     def row(self) -> Row:
         """The row that says where to write the values."""
         if self.manifest is None:
-            return Row(Label.NOTE, f"write this into your command for {self.write.name}")
+            name = without_api_group(self.write.name)
+            return Row(Label.NOTE, f"write this into your command for {name}")
         return self.diff.row
 
 
@@ -104,7 +107,8 @@ class TriedRepairs(FixContext):
             *([_CHANGE_STEP] if later else ()),
             *(self._step_for_patch(patch, edit) for patch in later),
         )
-        diffs = tuple(each.diff for each in (*earlier, *self.edits, *later))
+        in_manifests = (each for each in self.edits if each.manifest)
+        diffs = tuple(each.diff for each in (*earlier, *in_manifests, *later))
         rows = (
             *(request_edit.row for request_edit in self.edits),
             *rows_on_patches(self.patches, self.before.before),
@@ -153,10 +157,8 @@ class TriedRepairs(FixContext):
 
 def is_earlier(value: FieldValue, result: ChangeResult) -> bool:
     """Return whether a field had this value before the change."""
-    first = next((write for write in result.writes if write.name == value.object), None)
-    if first is None or value.value is None:
-        return False
-    return bool(field_at(first.before.document, value.path) == value.value)
+    old_document = stored_version(value.object, result).document
+    return value.value is not None and field_at(old_document, value.path) == value.value
 
 
 def _objects_of(repair: Repair) -> set[ObjectName]:
@@ -175,7 +177,8 @@ def _clauses(repairs: Sequence[Repair], result: ChangeResult) -> list[str]:
             remarks.setdefault(text, repair.remark)
     for text, values in values_by_text.items():
         fields = join_few_names(list(dict.fromkeys(map(_field_name, values))))
-        objects = join_few_names(list(dict.fromkeys(str(value.object) for value in values)))
+        names = dict.fromkeys(without_api_group(value.object) for value in values)
+        objects = join_few_names(list(map(str, names)))
         remark = f", {remarks[text]}," if remarks[text] else ""
         back = " back" if all(is_earlier(value, result) for value in values) else ""
         if text:
