@@ -22,7 +22,7 @@ from kschedx.input.files.unrendered import VARIABLE
 from kschedx.model.api.convert import WrongTypeError
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.webhooks import (
     MutatingWebhookConfiguration,
@@ -80,6 +80,8 @@ class ManifestBuilder(SnapshotBuilder):
         self.has_malformed = False
         self.is_rendered = False
         """Whether the next objects are the output of a build, all of which is deployed."""
+        self.inherited_options: tuple[str, ...] = ()
+        """The options that the next objects have only from their Application or Kustomization."""
 
     def _keeps_whole(self, kind: Kind) -> bool:
         return kind.type in (*KINDS_WITH_FULL_TEMPLATE, *OTHER_APPLIED_KINDS, Pod)
@@ -89,11 +91,10 @@ class ManifestBuilder(SnapshotBuilder):
     ) -> None:
         """Keep an object as it is written. `name` replaces its name, which may be generated."""
         manifest = Manifest.of(api_version, kind, value or {}, source, self._namespace)
+        item = with_facts(manifest.metadata_object, inherited_options=self.inherited_options)
         if name:
-            metadata = replace(manifest.metadata_object.metadata, name=name)
-            manifest = replace(
-                manifest, metadata_object=replace(manifest.metadata_object, metadata=metadata)
-            )
+            item = replace(item, metadata=replace(item.metadata, name=name))
+        manifest = replace(manifest, metadata_object=item)
         if not manifest.metadata_object.name:
             return
         earlier = self.documents.get(manifest.key)
@@ -155,6 +156,7 @@ class ManifestBuilder(SnapshotBuilder):
                 return
             item = with_unread_fields(item, whole)
         item = replace(item, metadata=self._with_name_and_namespace(kind, item.metadata, source))
+        item = with_facts(item, inherited_options=self.inherited_options)
         self._add_document(version, kind.kind, whole, source, item.name)
         if isinstance(item, ServiceAccount):  # Only its name matters, even if it is a hook.
             self.accounts.append(ServiceAccount.named(item.name, item.namespace or self._namespace))

@@ -557,6 +557,7 @@ def _build_manifests(
     rendered_by_file: dict[str, list[bytes]] = {}
     builder.is_rendered = True
     for document in rendered:
+        builder.inherited_options = document.inherited_options
         read_document(document, builder)
         rendered_by_file.setdefault(document.name, []).append(document.content.lstrip())
     written = builder.snapshot()

@@ -65,6 +65,8 @@ class Document(Record):
     """Why a file among manifests was not read, such as ENCRYPTED; empty if it was read."""
     complete_lists: tuple[bundles.BundleEntry, ...] = ()
     """The kinds and namespaces that, as this file shows, its support bundle has in full."""
+    inherited_options: tuple[str, ...] = ()
+    """For a rendered object, the fact of this name in `ObjectFacts`."""
 
 
 OnRead = Callable[[str], None]

@@ -32,7 +32,7 @@ from kschedx.input.repository.tree import File
 from kschedx.model.api.release import DEFAULT_MINOR
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.ecosystem.tool_options import INHERITED, SYNC_OPTIONS
+from kschedx.model.ecosystem.tool_options import SYNC_OPTIONS
 from kschedx.model.snapshot.admission.filled_keys import exported_keys
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list
 from kschedx.model.snapshot.snapshot import Source
@@ -87,6 +87,8 @@ class Item(Record, dict=True):
     """For a ConfigMap or Secret, the keys that a controller is known to write into it."""
     gap: BuildGap | None = None
     """A reason why the whole build may fail, which only its rendering has shown; usually None."""
+    inherited_options: tuple[str, ...] = ()
+    """The options in its annotations that come only from its Application or Kustomization."""
 
     @cached_property
     def name(self) -> Name:
@@ -170,6 +172,8 @@ class Build(Record, dict=True, kw_only=True):
     """The annotations that the deploy tool adds to each object."""
     sync_options: tuple[str, ...] = ()
     """The sync options of an Argo CD Application that apply to each of its objects."""
+    inherited_options: tuple[str, ...] = ()
+    """The options among `annotations` that stand for a setting of the Kustomization itself."""
     kept_fields: tuple[KeptField, ...] = ()
     creates_namespace: bool = True
     """Whether the deploy tool may create a namespace that is missing."""
@@ -205,28 +209,32 @@ class Build(Record, dict=True, kw_only=True):
         if self.namespace and not metadata.get("namespace") and is_namespaced(item) is not False:
             metadata["namespace"] = self.namespace
         annotations = dict(self.annotations)
+        only_inherited = self.inherited_options
         if self.sync_options:
-            # Merge the Application's options into the object's own. INHERITED records those that
-            # come only from the Application.
+            # Merge the Application's options into the object's own.
             stated = str(mapping_or_empty(metadata.get("annotations")).get(SYNC_OPTIONS) or "")
             overridden = tuple(prefix for prefix in _OVERRIDABLE_SYNC_OPTIONS if prefix in stated)
             inherited = [
                 option for option in self.sync_options if not option.startswith(overridden)
             ]
-            annotations[INHERITED] = ",".join(
-                option for option in inherited if option not in stated
-            )
+            only_inherited = tuple(option for option in inherited if option not in stated)
             annotations[SYNC_OPTIONS] = ",".join(filter(None, (stated, *inherited)))
         for key, additions in (("labels", self.labels), ("annotations", annotations)):
             if additions:
                 metadata[key] = {**mapping_or_empty(metadata.get(key)), **additions}
-        return replace(item, value={**item.value, "metadata": metadata})
+        return replace(
+            item, value={**item.value, "metadata": metadata}, inherited_options=only_inherited
+        )
 
     @cached_property
     def key(self) -> Hashable:
         """A value that is equal for two builds only if they give the same objects."""
         common = self.name, self.namespace, self.destination, self.labels, self.annotations
-        options = self.sync_options, [item.value for item in self.added_objects]
+        options = (
+            self.sync_options,
+            self.inherited_options,
+            [item.value for item in self.added_objects],
+        )
         return as_json((common, options, self.settings)), frozenset(self.files.items())
 
     def has_same_input(self, other: Build) -> bool:

@@ -41,7 +41,7 @@ from kschedx.input.repository.variables import Variables
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import FLUX
-from kschedx.model.ecosystem.tool_options import FLUX_FORCE, INHERITED
+from kschedx.model.ecosystem.tool_options import FLUX_FORCE
 from kschedx.model.snapshot.admission.filled_keys import may_get_more_keys
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
@@ -76,9 +76,10 @@ def builds_of_kustomization(item: Item, source: Source, context: Context) -> lis
             why = f"{error} in Flux's artifact: .sourceignore or the source leaves it out"
             build = replace(build, collection_error=RenderError(why))
     annotations = dict(mapping_or_empty(value_at(spec, "commonMetadata.annotations")))
+    inherited: tuple[str, ...] = ()
     if spec.get("force"):  # it acts as if each object had the annotation
         annotations[FLUX_FORCE.key] = FLUX_FORCE.enabling_value
-        annotations[INHERITED] = FLUX_FORCE.enabling_value
+        inherited = (FLUX_FORCE.enabling_value,)
     return [
         replace(
             build,
@@ -87,6 +88,7 @@ def builds_of_kustomization(item: Item, source: Source, context: Context) -> lis
             prunes=bool(spec.get("prune")),
             labels=flux_labels_of(item, FLUX.tracking_key),
             annotations=annotations,
+            inherited_options=inherited,
             kept_fields=tuple(_kept_fields(spec)),
             creates_namespace=False,
             needs_namespaces=True,

@@ -413,7 +413,8 @@ class ManifestReader:
                     )
                 continue
             # With these line breaks, messages about the object name the line of its source.
-            document = Document(source.file, b"\n" * (source.line - 1) + text)
+            content = b"\n" * (source.line - 1) + text
+            document = Document(source.file, content, inherited_options=item.inherited_options)
             error = find_read_error(document, skips_patches=False)
             if error is None:
                 yield document

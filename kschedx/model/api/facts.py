@@ -128,6 +128,11 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
     has_unknown_driver: bool = False
     """Whether the provisioner of a simulated volume may or may not be a CSI driver."""
     unknown_fields: UnknownFields | None = None
+    inherited_options: tuple[str, ...] = ()
+    """The options, such as "Prune=false", that only a rendered object's deployer states.
+
+    That is its Argo CD Application or its Flux Kustomization.
+    """
     gap: ManifestGap | None = None
     """What the manifest of a request lacks. A stored object has no gap."""
 

@@ -12,12 +12,6 @@ from kschedx.base.record import Record
 from kschedx.model.api.meta import ObjectMeta
 
 SYNC_OPTIONS: Final = "argocd.argoproj.io/sync-options"
-INHERITED: Final = "kschedx.io/inherited-options"
-"""An annotation that kschedx adds to a rendered manifest, to record where its options come from.
-
-It lists the values, such as "Prune=false", that the manifest does not state itself, but gets from
-its Argo CD Application or Flux Kustomization.
-"""
 _TRUE_VALUES: Final = ("1", "t", "T", "true", "True", "TRUE")
 """The values that Go's strconv.ParseBool parses as true."""
 
@@ -81,7 +75,7 @@ class ToolOption(Record):
 
     def is_inherited(self, metadata: ObjectMeta) -> bool:
         """Return whether only the object's Application or Kustomization states the option."""
-        return self.enabling_value in metadata.annotations.get(INHERITED, "").split(",")
+        return self.enabling_value in metadata.facts.inherited_options
 
 
 _EXACT: Final = Syntax("exact")

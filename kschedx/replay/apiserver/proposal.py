@@ -108,10 +108,9 @@ class Proposal(Record, kw_only=True):
             return self
         if old is None:
             new = typed_with_defaults(self.after.document, kind, release)
-            if self.known_fields is Knowledge.SNAPSHOT_ONLY:
-                # A partial copy brings the facts about its unread fields along.
-                new = with_facts(new, self.requested_object.facts, gap=None)
-            else:
+            new = with_facts(new, self.requested_object.facts, gap=None)
+            # A partial copy has brought the facts about its unread fields along.
+            if self.known_fields is not Knowledge.SNAPSHOT_ONLY:
                 new = with_unread_fields(new, self.after.document)
                 new = with_pod_links(new, self.after.document)
             return replace(self, after=replace(self.after, typed_object=new))

@@ -112,7 +112,6 @@ ABOUT_LABELS = re.compile(r"label|leader|primary|witness|_keys", re.IGNORECASE)
 QUALIFIED_KEY = re.compile(r"[a-z0-9-]+(\.[a-z0-9-]+)+/[\w.-]*\w(=[\w.-]+)?")
 NOT_KEPT = {
     "SYNC_OPTIONS": "an annotation, not a label",
-    "INHERITED": "an annotation of rendered manifests",
     "ToolOption.key": "annotations of manifests, or options that a snapshot stores by their codes",
     "KEDA": "an annotation that a fix sets, and that kschedx does not read",
     "ADDRESS_LIMITED_LABELS": "prefixes, after which a user's own words may follow",

@@ -293,9 +293,8 @@ def as_named(manifest: Manifest) -> RequestedObject:
     value = manifest.value
     if kind.name == Node.kind_name:  # otherwise a manifest could add a node with any capacity
         value = {key: part for key, part in value.items() if key != "status"}
-    return RequestedObject(
-        kind, manifest.metadata_object.name, manifest.metadata_object.namespace, value
-    )
+    metadata = manifest.metadata_object.metadata
+    return RequestedObject(kind, metadata.name, metadata.namespace, value, facts=metadata.facts)
 
 
 def recreated_claims(writes: Iterable[Write], stored: Snapshot) -> list[PersistentVolumeClaim]:
