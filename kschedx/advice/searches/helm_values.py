@@ -25,6 +25,7 @@ from kschedx.advice.remedies.corrections.blame import is_issue_gone
 from kschedx.advice.remedies.corrections.change_parts import is_safe_to_show, path_from_segments
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.remedies.corrections.object_patches import (
+    CompleteChange,
     patches_of,
     rows_on_patches,
     script_with_patches,
@@ -223,6 +224,8 @@ class _ValueSearch(Record, dict=True):
         )
         if arguments and (with_arguments := self._with_arguments(candidate, arguments)):
             yield with_arguments
+        elif isinstance(edit, CompleteChange) and not edit.restores_values:
+            return  # an earlier value would give up the change, and not complete it
         elif isinstance(edit, CorrectChange) and not self._is_template_mistake(edit):
             yield from self._restore_earlier_value(
                 TakeBack if isinstance(edit, TakeBack) else CorrectChange
@@ -362,7 +365,8 @@ class _ValueSearch(Record, dict=True):
             action = f"Give {edit.owner} {edit.replicas} replicas"
         fix = replace(fix, title=action)
         if isinstance(edit, CorrectChange | KeepReplicas):
-            notes = arguments_row, *rows_on_patches(patches_of(edit), self.result.before)
+            unsure = (row for row in fix.delivery.rows if row.label is Label.UNSURE)
+            notes = arguments_row, *unsure, *rows_on_patches(patches_of(edit), self.result.before)
             return with_result_rows(replace(fix, notes=notes), self.issue, self.result, trial)
 
         rows = [row for row in fix.notes if row.label is not Label.IN_GIT]

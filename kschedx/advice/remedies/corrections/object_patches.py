@@ -128,6 +128,8 @@ class CompleteChange(CorrectChange):
 
     patches: tuple[ObjectPatch, ...] = ()
     """The patches of the objects that the change does not write."""
+    restores_values: bool = False
+    """Whether all the values are those from before the change, which is then a slip."""
 
     def __hash__(self) -> int:
         return hash(self.clause)  # a document has no hash

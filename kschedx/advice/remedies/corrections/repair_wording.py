@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.edit import Step
-from kschedx.advice.edits.manual import waiting_step
+from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, waiting_step
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.kubectl.diffs import Diff, diff_of
 from kschedx.advice.remedies.corrections.object_patches import (
@@ -98,7 +98,9 @@ class TriedRepairs(FixContext):
     def candidate(self) -> Fix:
         """The fix, with one step for each object, in the order in which to make them."""
         corrections = tuple(correction for each in self.edits for correction in each.corrections)
-        edit = CompleteChange(self._instruction(), corrections, tuple(self.patches))
+        values = (value for repair in self.repairs for value in repair.values)
+        restores = all(is_earlier(value, self.before) for value in values)
+        edit = CompleteChange(self._instruction(), corrections, tuple(self.patches), restores)
         earlier = [patch for patch in self.patches if not patch.follows_change]
         later = [patch for patch in self.patches if patch.follows_change]
         steps = (
@@ -130,7 +132,12 @@ class TriedRepairs(FixContext):
         name = request_edit.write.name
         step = self._step(name, replace(edit, corrections=request_edit.corrections, patches=()))
         patch = tuple(diff_documents(*request_edit.documents)) if request_edit.manifest else ()
-        return replace(step, target=ObjectIdentity(*name.as_tuple), patch=patch)
+        step = replace(step, target=ObjectIdentity(*name.as_tuple), patch=patch)
+        if not self.patches:
+            return step
+        # The edit is made as a part of the user's change, which matters only to a later command.
+        is_awaited = any(each.follows_change for each in self.patches)
+        return replace(step, wait=(_CHANGE_STEP if is_awaited else APPLY_MANIFESTS_STEP).wait)
 
     def _step(self, name: ObjectName, edit: CompleteChange) -> Step:
         repairs = [repair for repair in self.repairs if name in _objects_of(repair)]
@@ -143,6 +150,9 @@ class TriedRepairs(FixContext):
         first = [repair for repair in self.repairs if _objects_of(repair) <= earlier]
         last = [repair for repair in self.repairs if _objects_of(repair) <= later]
         middle = [repair for repair in self.repairs if repair not in (*first, *last)]
+        # A value needs its remark only once.
+        last = _without_remarks(last, (*first, *middle))
+        middle = _without_remarks(middle, first)
         clauses = [
             *(f"first {clause}" for clause in _clauses(first, self.before)),
             *_clauses(middle, self.before),
@@ -163,6 +173,12 @@ def is_earlier(value: FieldValue, result: ChangeResult) -> bool:
 
 def _objects_of(repair: Repair) -> set[ObjectName]:
     return {value.object for value in repair.values}
+
+
+def _without_remarks(repairs: Sequence[Repair], earlier: Sequence[Repair]) -> list[Repair]:
+    """Return the repairs without the remarks that `earlier` ones have made already."""
+    made = {repair.remark for repair in earlier}
+    return [replace(repair, remark="") if repair.remark in made else repair for repair in repairs]
 
 
 def _clauses(repairs: Sequence[Repair], result: ChangeResult) -> list[str]:

@@ -238,6 +238,9 @@ class TriedCorrection(FixContext):
         outcome = rollout_outcome(self.issue, self.after)
         diffs = tuple(filter(None, map(_diff_for_object, self._by_object())))
         rows = tuple(replace(diff.row, is_detail=index > 0) for index, diff in enumerate(diffs))
+        parts = (each.part for each in self.replacements)
+        if any(part.moves_port and "containers" in part.path for part in parts):
+            rows += (Row(Label.UNSURE, "whether the app still listens on the old port"),)
         trial = Trial(price=Price(drawbacks=tuple(drawbacks)))
         if outcome:
             trial = replace(trial, proof=Proof.of(outcome), outcome=outcome)
@@ -257,9 +260,6 @@ class TriedCorrection(FixContext):
     def describe(self, fix: Fix) -> Fix:
         harm_rows = (Row(Label.HARM, drawback) for drawback in fix.trial.price.drawbacks)
         fix = fix.with_description(capitalized(fix.message), (*fix.delivery.rows, *harm_rows))
-        parts = (each.part for each in self.replacements)
-        if any(part.moves_port and "containers" in part.path for part in parts):
-            fix = fix.with_rows(Row(Label.UNSURE, "whether the app still listens on the old port"))
         return with_result_rows(fix, self.issue, self.before, self.after)
 
     def _by_object(self) -> Iterator[list[ReplacedPart]]:

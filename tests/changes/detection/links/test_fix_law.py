@@ -61,7 +61,7 @@ def follow(fix, manifests, file):
     for step in fix["steps"]:
         if step["command"]:
             lines.append(step["command"])
-        elif step["wait"]:
+        elif not step["target"]:  # it waits for the change
             lines.append(apply)
         else:
             wanted = step["target"]["kind"], step["target"]["name"]
