@@ -97,6 +97,20 @@ rules:
       - resourceclaimtemplates
       - resourceslices
     verbs: [list]
+  # The ends of links, such as the Ingress that names a Service's port. They are listed only for a
+  # snapshot, or for a change that can break such a link. Without them, that change is "not checked".
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses, networkpolicies]
+    verbs: [list]
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [clusterrolebindings, rolebindings]
+    verbs: [list]
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [grpcroutes, httproutes]
+    verbs: [list]
+  - apiGroups: [monitoring.coreos.com]
+    resources: [podmonitors, servicemonitors]
+    verbs: [list]
   # For clusters with Karpenter; the other ones do not need these.
   - apiGroups: [karpenter.sh]
     resources: [nodeclaims, nodepools]

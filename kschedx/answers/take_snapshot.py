@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
+from kschedx.answers.question.failed_reads import require_reads_for_any_question
 from kschedx.answers.question.setup import Setup
 from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.base.lazy_regex import lazy_compile
@@ -41,6 +42,7 @@ from kschedx.model.snapshot.admission.field_owners import with_field_owners
 from kschedx.model.snapshot.admission.saved_links import with_links_saved
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_saved
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.wanted_kind import WantedKind
 from kschedx.output.reports.snapshot import SnapshotReport
 from kschedx.replay.engine.attempt import Attempt, Preemption
 from kschedx.replay.engine.scheduler import Ability
@@ -85,6 +87,9 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         from kschedx.answers.question.live_use import with_metrics_to_save
 
         snapshot = with_metrics_to_save(snapshot, setup)
+    if setup.read_link_ends is not None:
+        snapshot = setup.read_link_ends(snapshot, list(_link_ends_to_save(snapshot)))
+        require_reads_for_any_question(snapshot)
     replayed_count = 0
     dropped_count = 0
     with_tables = not plain and len(snapshot.all(Pod)) > LARGE_PODS
@@ -131,6 +136,14 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         notes=snapshot.notes,
     )
     return TakenSnapshot(content, build_report)
+
+
+def _link_ends_to_save(snapshot: Snapshot) -> Iterator[WantedKind]:
+    """Yield the kinds at the ends of links, except the custom ones that are not installed."""
+    only_namespace = snapshot.only_namespace
+    for kind in kinds.LISTED_LINK_ENDS:
+        if kind.name in snapshot.unrequested_kinds:
+            yield WantedKind(kind, [only_namespace or ""], is_needed_everywhere=not only_namespace)
 
 
 def _check_redaction(

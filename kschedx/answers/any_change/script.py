@@ -25,6 +25,7 @@ from kschedx.answers.rollouts.upgrade import (
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
+from kschedx.base.work import work_checkpoint
 from kschedx.changes.deploy.commands import Command, DrainNodes, UnreadableLine, WaitFor
 from kschedx.changes.deploy.errors import with_line_number
 from kschedx.changes.deploy.kubectl.reader import Script
@@ -67,7 +68,9 @@ def try_script(
     `on_settled` gets the report before that search, to show it early. Raises KschedxError if a line
     cannot be read, or if nothing changes because the input lacks the kind that a command names.
     """
-    result = assess_with_pod_metrics(partial(_assess, script, setup, options), snapshot, setup)
+    result = assess_with_pod_metrics(
+        partial(_assess_with_links, script, setup, options), snapshot, setup
+    )
     run = as_script_run(result.worst_run)
     assessment = result.assessment
     assert run is not None
@@ -159,6 +162,24 @@ def _first_refusal(run: SimulatedScript) -> KschedxError | None:
         if end.request.not_in_input_errors:
             raise with_line_number(end.request.not_in_input_errors[0], end.command.line)
     return None
+
+
+def _assess_with_links(
+    script: Script, setup: Setup, options: UpgradeOptions, snapshot: Snapshot
+) -> ChangeResult:
+    """Assess the script, and do so again if a live cluster has to be asked for ends of links."""
+    restore_work_limit = work_checkpoint()
+    result = _assess(script, setup, options, snapshot)
+    while setup.read_link_ends and (result.writes or result.untracked_deletions):
+        from kschedx.answers.question.needed_links import with_link_ends_for
+
+        with_link_ends = with_link_ends_for([result], snapshot, setup)
+        if with_link_ends is snapshot:
+            break
+        snapshot = with_link_ends
+        restore_work_limit()  # the discarded result must not use up the limit of the next
+        result = _assess(script, setup, options, snapshot)
+    return result
 
 
 def _assess(

@@ -26,12 +26,12 @@ from kschedx.answers.question.needed_configs import (
     needs_of_apply,
     simulate_with_needed_configs,
 )
+from kschedx.answers.question.needed_links import plan_with_link_ends
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
-from kschedx.changes.deploy.manifests.planning import notes_on_unseen_deletions, plan_apply
+from kschedx.changes.deploy.manifests.planning import notes_on_unseen_deletions
 from kschedx.changes.deploy.manifests.removals import (
-    find_unknown_removals,
     notes_on_removed_workloads,
 )
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
@@ -200,11 +200,12 @@ def _collect_findings(
 
     Return the new findings, the findings that the base has too, and the simulation.
     """
-    control_plane = control_plane_of(setup, snapshot)
     if snapshot.invented_node_count and change.base is not None:
         # An assumed cluster does not run the previous version yet, so install that first.
-        snapshot = with_base_installed(snapshot, change.base, control_plane)
-        control_plane = control_plane_of(setup, snapshot)
+        snapshot = with_base_installed(snapshot, change.base, control_plane_of(setup, snapshot))
+    plan, removals = plan_with_link_ends(change, snapshot, setup)
+    snapshot = plan.before
+    control_plane = control_plane_of(setup, snapshot)
 
     node_loss = (
         settings.node_loss
@@ -217,13 +218,12 @@ def _collect_findings(
         lists_obstacles=True,
     )
     find_in = partial(find, control_plane, options, with_fixes=with_fixes)
-    plan = plan_apply(change, snapshot, control_plane.server)
     findings, applied = find_in(plan)
     require_reads_for_findings(snapshot, findings)
     # A finding about the input itself is always reported, even if the base has it too.
     about_input = [finding for finding in findings if finding.is_about_unchecked_input]
     findings = [finding for finding in findings if not finding.is_about_unchecked_input]
-    if (removals := find_unknown_removals(plan, change)) is not None:
+    if removals is not None:
         # It is unknown whether the apply removes what the manifests lack, so check both cases.
         findings_if_removed, _ = find_in(removals.plan_if_removed, with_fixes=False)
         findings = merge_removal_cases(findings, findings_if_removed, removals)

@@ -6,7 +6,7 @@ function here is for one kind of question, and does nothing unless `Snapshot.fai
 kind that could show a risk.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.errors import KschedxError
@@ -83,6 +83,11 @@ def require_reads_for_all_clear(snapshot: Snapshot) -> None:
 def require_reads_of_workloads(snapshot: Snapshot) -> None:
     """Raise KschedxError if a failed list would leave workloads out of a list of all of them."""
     _refuse(snapshot, _WAITING_KINDS.__contains__)
+
+
+def require_reads_of_kinds(snapshot: Snapshot, kinds: Collection[str]) -> None:
+    """Raise KschedxError if the list of one of these kinds has failed."""
+    _refuse(snapshot, kinds.__contains__)
 
 
 def require_reads_for_any_question(snapshot: Snapshot) -> None:

@@ -36,6 +36,7 @@ from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:  # These modules are loaded only by the few commands that need them.
     from kschedx.input.live.config_objects import ConfigFinder
+    from kschedx.input.live.link_ends import LinkEndReader
     from kschedx.input.live.metrics import MetricsReader
     from kschedx.replay.simulate.control_plane import ControlPlane
 
@@ -66,6 +67,8 @@ class Setup(Record):
     """The function that asks a live cluster what pods use; None if it has no metrics API."""
     config_finder: ConfigFinder | None = None
     """What asks a live cluster whether ConfigMaps and Secrets exist; None for other input."""
+    read_link_ends: LinkEndReader | None = None
+    """The function that adds a live cluster's Ingresses and the like; None for other input."""
 
     def view_of(self, snapshot: Snapshot, scheduler: Scheduler) -> ClusterView:
         """Return the view of the snapshot, with requests counted as this scheduler counts them."""

@@ -14,6 +14,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.refused_fields import refusals_with_fixes
 from kschedx.advice.remedies.manifest_steps import step_against_replicas_reset
 from kschedx.advice.searches.refusal_message import refusal_message
+from kschedx.answers.question.needed_links import plan_with_link_ends
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.rollouts.sent_change import send_change
 from kschedx.answers.rollouts.upgrade import UpgradeOptions, simulate_upgrade
@@ -22,8 +23,6 @@ from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange, UncheckedInput
-from kschedx.changes.deploy.manifests.planning import plan_apply
-from kschedx.changes.deploy.manifests.removals import find_unknown_removals
 from kschedx.changes.deploy.manifests.simulated import apply_non_workloads
 from kschedx.changes.deploy.target import NEW, Target
 from kschedx.changes.detection.refusals.fields import (
@@ -79,8 +78,7 @@ def simulate_manifests(
     """
     # `plan` assumes that the cluster keeps whatever may or may not be removed. If there is anything
     # of the sort, `unknown_removals.plan_if_removed` is the plan in which it is removed.
-    plan = plan_apply(change, snapshot, setup.server_release)
-    unknown_removals = find_unknown_removals(plan, change)
+    plan, unknown_removals = plan_with_link_ends(change, snapshot, setup)
     possible_plans = (
         (plan,) if unknown_removals is None else (plan, unknown_removals.plan_if_removed)
     )

@@ -10,6 +10,7 @@ from typing import Final
 
 from kschedx.base.words import join_few_names
 from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
+from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import SnapshotLacks
 from kschedx.replay.simulate.new_pod_doubts import missing_facts_of
@@ -27,6 +28,11 @@ SAVE_AGAIN: Final = Row(
 )
 
 
+def shown_kind(name: str) -> str:
+    """Return the name of a kind for a message. One of `LINK_ENDS` is clear without its group."""
+    return LINK_END_BY_NAME[name].kind if name in LINK_END_BY_NAME else name
+
+
 def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     """Return one row on how to get the objects of these kinds; none if no kind can be saved."""
     from kschedx.diagnosis.diagnoses.scheduler.undecided import resources_to_save
@@ -37,8 +43,15 @@ def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     if not snapshot.failed_reads.keys().isdisjoint(kinds):
         return (Row(Label.CHECK, "ask again later, since the server failed to list the objects"),)
     if forbidden := sorted(snapshot.unreadable_kinds.intersection(kinds)):
-        text = f"ask for the right to list {join_few_names(forbidden)} objects, if you lack it"
+        names = join_few_names(list(map(shown_kind, forbidden)))
+        text = f"ask for the right to list {names} objects, if you lack it"
+        if LINK_END_BY_NAME.keys() & forbidden:  # the role of an earlier release lacks these
+            text += ". kschedx rbac prints a role that has it"
         return (Row(Label.CHECK, text),)
+    if LINK_END_BY_NAME.keys() & kinds:  # kubectl would fail for a custom kind that is not served
+        if snapshot.redacted:
+            return (SAVE_AGAIN,)
+        return (Row(Label.CHECK, "ask the live cluster, or save it anew with kschedx snapshot"),)
     resources = resources_to_save(kinds)
     if not resources:
         return ()

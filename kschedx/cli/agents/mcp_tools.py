@@ -524,6 +524,7 @@ class Tools:
             autoscaler=setup.autoscaler,
             read_metrics=setup.read_metrics,
             config_finder=setup.config_finder,
+            read_link_ends=setup.read_link_ends,
         )
         new_notes = (f"Note: {note}." for note in snapshot.notes if note not in real.notes)
         sentences = ["This answer is about a copy of the cluster with your changes.", *new_notes]

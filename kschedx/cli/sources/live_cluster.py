@@ -29,12 +29,14 @@ from kschedx.cli.printing.progress import progress_bar
 if TYPE_CHECKING:
     from kschedx.input.live.access import ClusterAccess
     from kschedx.input.live.config_objects import ConfigFinder
+    from kschedx.input.live.link_ends import LinkEndReader
     from kschedx.input.live.lister import PodListener
     from kschedx.input.live.metrics import MetricsReader
     from kschedx.model.api.meta import Object
     from kschedx.model.api.pod import Pod
     from kschedx.model.cluster.views.cluster_view import ClusterView, ViewBuilder
     from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.model.snapshot.wanted_kind import WantedKind
     from kschedx.replay.apiserver.write import Write
     from kschedx.replay.schedulers.choice import SchedulerChoice
 
@@ -140,6 +142,16 @@ class LiveCluster:
         from kschedx.input.live.config_objects import ConfigFinder
 
         return ConfigFinder(self.access.connect)
+
+    def link_end_reader(self, snapshot: "Snapshot") -> "LinkEndReader | None":
+        """Return what lists the ends of links; None unless `snapshot` is of the cluster."""
+
+        def read(cluster: "Snapshot", wanted: "Sequence[WantedKind]") -> "Snapshot":
+            from kschedx.input.live.link_ends import read_link_ends
+
+            return read_link_ends(self.access.connect, cluster, wanted)
+
+        return read if snapshot.is_from_api_server else None
 
     def add_server_answers(
         self,

@@ -188,7 +188,10 @@ def read_cluster_and_setup(
         )
         setup = replace(setup, known_cluster=head_start.view_of(snapshot), source=source)
     setup = replace(
-        setup, read_metrics=live.metrics_reader(base), config_finder=live.config_finder(base)
+        setup,
+        read_metrics=live.metrics_reader(base),
+        config_finder=live.config_finder(base),
+        read_link_ends=live.link_end_reader(base),
     )
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))

@@ -93,6 +93,7 @@ _SHORT_BYTES: Final = 1024
 """Size below which a response is first checked for being an empty list."""
 
 _VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
+    "gateway.networking.k8s.io": ("v1", "v1beta1", "v1alpha2"),
     "kafka.strimzi.io": ("v1", "v1beta2"),
     "kueue.x-k8s.io": ("v1beta2", "v1beta1"),
     "policy": ("v1", "v1beta1"),
@@ -460,6 +461,7 @@ class Lister(RetryingReader):
             from kschedx.input.files.decode import read_document
 
             builder = SnapshotBuilder()
+            builder.reads_link_ends = True
             read_document(Document(f"{self._transport.display_name}: {kind.plural}", body), builder)
             snapshot = builder.snapshot()
             self.originals.update(snapshot.original_documents)

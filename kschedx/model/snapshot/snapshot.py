@@ -380,7 +380,8 @@ class Snapshot(Record):
             for item_kind, item_namespace, _ in self.untyped_objects
             if item_kind == kind
         }
-        return namespace in namespaces or (self.complete and bool(namespaces))
+        is_complete = self.complete and kind not in self.unrequested_kinds
+        return namespace in namespaces or (is_complete and bool(namespaces))
 
     def has_all_fields(self, item: Object) -> bool:
         """Return whether the object's original is known, and not only what scheduling reads."""

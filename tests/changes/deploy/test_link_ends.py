@@ -5,7 +5,8 @@ from unittest import mock
 
 import pytest
 
-from kschedx.changes.detection.links.change import LinkedChange, changed_link_ends
+from kschedx.base.record import replace
+from kschedx.changes.detection.links.change import LinkedChange
 from kschedx.input.files.link_ends import as_link_end
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME, LINK_ENDS
 from tests.changes.detection.workloads import running, workload
@@ -50,10 +51,14 @@ def changed_ports(*arguments):
     """Return the port before and after a command's change, for each route that changes."""
     seen = {}
 
+    linked_change_of = LinkedChange.of
+
     def record(result):
-        for name, changed in changed_link_ends(result).items():
-            seen[name.name] = port_of(changed.old), port_of(changed.new)
-        return LinkedChange(result, {})
+        change = linked_change_of(result)
+        for name, changed in change.changed.items():
+            if name.kind in LINK_END_BY_NAME:
+                seen[name.name] = port_of(changed.old), port_of(changed.new)
+        return replace(change, changed={})
 
     with mock.patch.object(LinkedChange, "of", record):
         said = ask(*arguments)

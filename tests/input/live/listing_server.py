@@ -29,6 +29,8 @@ def failed_response(failure: int | str) -> HttpResponse:
 def plural_of(item: Raw) -> str:
     if kind := kind_of(item.get("apiVersion", ""), item["kind"]):
         return kind.plural
+    if item["kind"].endswith("y"):
+        return item["kind"].lower()[:-1] + "ies"
     return item["kind"].lower() + ("es" if item["kind"].endswith("s") else "s")
 
 

@@ -23,7 +23,7 @@ def test_the_role_grants_exactly_the_necessary_rights() -> None:
     applications = (rule.kind.lower().partition(".") for rule in DRIFT_RULES.values() if rule.kind)
     optional = {(group, f"{kind}s") for kind, _, group in applications}
     assert granted == optional | {
-        (k.groups[0], k.plural) for k in kinds.ALL if k.is_read_from_cluster
+        (k.groups[0], k.plural) for k in kinds.SAVED if k.is_read_from_cluster
     }
     named = {name for rule in role["rules"] for name in rule.get("resourceNames", ())}
     assert named == {name for kind in kinds.ALL for name in kind.only_names}

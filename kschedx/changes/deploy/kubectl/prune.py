@@ -119,6 +119,8 @@ def _is_read(kind: Kind | OtherKind, server: ScriptServer) -> bool:
     # them.
     if isinstance(kind, Kind) and not kind.only_names:
         return server.initial.was_read(kind.type)
+    if kind.name in server.initial.unrequested_kinds:  # it may be read in some namespaces only
+        return False
     return any(kind_name == kind.name for kind_name, _, _ in server.initial.untyped_objects)
 
 

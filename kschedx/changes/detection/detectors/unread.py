@@ -19,7 +19,7 @@ from kschedx.base.words import join_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows
+from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows, shown_kind
 from kschedx.changes.verdicts.origin import ABOUT_UNREAD, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
@@ -66,6 +66,7 @@ from kschedx.rows.row import Row
 
 _REFUSES_PODS: Final = "a {kind} may refuse the pods of {name}"
 _GOES_ALONG: Final = "a {kind} may be deleted with {name}"
+_MAY_BREAK_LINK: Final = "the change of {name} may break a link"
 _POLICIES_SINCE_MINOR: Final = 30
 """The release since which every API server has ValidatingAdmissionPolicies."""
 
@@ -93,6 +94,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     ):
         return
     unmet = [need for needs_of in _NEEDS for need in needs_of(change) if _is_unmet(need, as_read)]
+    unmet += _unmet_needs_of_links(change, unmet)
     groups: dict[tuple[ObjectName, str, bool], list[_Need]] = {}
     for need in unmet:
         is_unreadable = need.kind.kind_name in as_read.unreadable_kinds
@@ -100,9 +102,12 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     rows = _rows_on_input(unmet, as_read) if unmet else ()
     for (subject, effect, is_unreadable), needs in groups.items():
         kinds = _kind_names(needs)
-        headline = effect.format(kind=join_names(kinds, "or"), name=subject)
+        shown_kinds = join_names([shown_kind(kind) for kind in kinds], "or")
+        headline = effect.format(
+            kind=shown_kinds, name=replace(subject, kind=shown_kind(subject.kind))
+        )
         verb = "could be listed" if is_unreadable else "were read"
-        why = f"no {join_names(kinds, 'or')} objects {verb}"
+        why = f"no {shown_kinds} objects {verb}"
         # `check` reports the objects with the same cause together.
         origin = RiskOrigin(
             subject, headline, why, rows, about=ABOUT_UNREAD + kinds[0], cause=(why, effect)
@@ -113,6 +118,21 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
             is_about_outcome=needs[0].is_about_outcome,
             details=tuple(kinds),
         )
+
+
+def _unmet_needs_of_links(change: ChangeResult, others: Sequence[_Need]) -> list[_Need]:
+    """Return the unread kinds that may have the other end of a link, unless `others` has them."""
+    if not (change.writes or change.untracked_deletions):
+        return []
+    # Imported here, because a drain or a failure writes no object.
+    from kschedx.changes.detection.links.needs import kinds_that_may_hide_a_risk
+
+    doubted = {(need.subject, need.kind) for need in others}
+    return [
+        _Need(need.subject, need.kind, _MAY_BREAK_LINK)
+        for need in kinds_that_may_hide_a_risk(change)
+        if (need.subject, need.kind) not in doubted
+    ]
 
 
 def _is_unmet(need: _Need, as_read: Snapshot) -> bool:

@@ -95,22 +95,34 @@ def changed_objects(writes: Iterable[Write]) -> dict[ObjectName, ChangedObject]:
     return {name: changed for name, changed in versions.items() if changed.old != changed.new}
 
 
-def changed_link_ends(result: ChangeResult) -> dict[ObjectName, ChangedObject]:
-    """Return the objects of `kinds.LINK_ENDS` that differ after a change.
+def _with_last_applied_ends(result: ChangeResult) -> Snapshot:
+    """Return the cluster before a change, with the ends of links that only old manifests show.
 
-    A write has no typed form of these. If the kind was not read, the manifest that Helm or --base
-    shows stands in for the old object.
+    If a kind of `kinds.LINK_ENDS` was not read, the Helm release or --base stands in for it.
     """
+    before = result.before
+    documents = {write.name: write.before.document for write in reversed(result.writes)}
+    stand_ins = []
+    for name, document in documents.items():
+        kind = LINK_END_BY_NAME.get(name.kind)
+        if kind is None or before.get(kind.type, kind.key(name.name, name.namespace)):
+            continue
+        # No kind that is never listed counts as read, even in a complete snapshot.
+        was_read = kind.is_read_from_cluster and before.was_read(kind.type, name.namespace)
+        if not was_read and (item := typed_link_end(name, document)):
+            stand_ins.append(item)
+    return before.with_objects(stand_ins) if stand_ins else before
+
+
+def _changed_link_ends(result: ChangeResult, before: Snapshot) -> dict[ObjectName, ChangedObject]:
+    """Return the objects of `kinds.LINK_ENDS` that differ. A write lacks their types."""
     after = dict(changes_by_writes(result.options.writes))
     for command in result.commands:
         after |= command.end.request.link_ends
-    last_applied = {write.name: write.before.document for write in reversed(result.writes)}
     changed = {}
     for name, new in after.items():
         kind = LINK_END_BY_NAME[name.kind]
-        old = result.before.get(kind.type, kind.key(name.name, name.namespace))
-        if old is None and not result.before.was_read(kind.type, name.namespace):
-            old = typed_link_end(name, last_applied.get(name))
+        old = before.get(kind.type, kind.key(name.name, name.namespace))
         if old != new:
             changed[name] = ChangedObject(old, new)
     return changed
@@ -121,14 +133,19 @@ class LinkedChange(Record, dict=True):
 
     result: ChangeResult
     changed: Mapping[ObjectName, ChangedObject]
+    start: Snapshot
+    """The cluster before the change, as far as it was read or the last manifests show it."""
 
     @classmethod
     def of(cls, result: ChangeResult) -> Self:
-        return cls(result, changed_objects(result.writes) | changed_link_ends(result))
+        start = _with_last_applied_ends(result)
+        return cls(
+            result, changed_objects(result.writes) | _changed_link_ends(result, start), start
+        )
 
     @cached_property
     def before(self) -> LinkedCluster:
-        return LinkedCluster.of(self.result.before)
+        return LinkedCluster(self.start, self.result.before)
 
     @cached_property
     def during(self) -> LinkedCluster:
@@ -177,7 +194,7 @@ class LinkedChange(Record, dict=True):
         """Return the cluster with these objects written or deleted."""
         before = self.result.before
         deleted = [changed.item for changed in changes if changed.new is None]
-        snapshot = before.with_objects(changed.new for changed in changes if changed.new)
+        snapshot = self.start.with_objects(changed.new for changed in changes if changed.new)
         namespaces = frozenset(item.name for item in deleted if isinstance(item, Namespace))
         return LinkedCluster(_without(snapshot, deleted), before, namespaces)
 

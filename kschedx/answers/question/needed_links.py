@@ -1,0 +1,71 @@
+"""Asks a live cluster for Ingresses, NetworkPolicies and the like, if a change can break a link.
+
+Most changes touch no link, and send no request for these kinds. The objects that are read can show
+that further kinds are needed, as when a written policy turns out to differ from the stored one. So
+the caller works the change out again, until nothing more is read.
+"""
+
+from collections.abc import Sequence
+
+from kschedx.answers.question.failed_reads import require_reads_of_kinds
+from kschedx.answers.question.setup import Setup
+from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange
+from kschedx.changes.deploy.manifests.planning import plan_apply
+from kschedx.changes.deploy.manifests.removals import UnknownRemovals, find_unknown_removals
+from kschedx.changes.detection.detectors.table import find_issues
+from kschedx.changes.detection.links.needs import kinds_that_may_hide_a_risk, kinds_to_list
+from kschedx.changes.detection.links.resolver import NeededKind
+from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
+from kschedx.model.snapshot.kinds import LISTED_LINK_ENDS
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.wanted_kind import WantedKind
+
+
+def with_link_ends_for(
+    results: Sequence[ChangeResult], snapshot: Snapshot, setup: Setup
+) -> Snapshot:
+    """Return the snapshot with the kinds that the changes need; the same object if it has them.
+
+    Raises KschedxError if the server has failed to list a kind that could show a risk.
+    """
+    if setup.read_link_ends is None:
+        return snapshot
+    needs = [need for result in results for need in kinds_to_list(result)]
+    if wanted := _by_kind(needs):
+        return setup.read_link_ends(snapshot, wanted)
+    if snapshot.failed_reads:
+        unread = (need for result in results for need in kinds_that_may_hide_a_risk(result))
+        require_reads_of_kinds(snapshot, {need.kind.kind_name for need in unread})
+    return snapshot
+
+
+def plan_with_link_ends(
+    change: ManifestChange, snapshot: Snapshot, setup: Setup
+) -> tuple[ApplyPlan, UnknownRemovals | None]:
+    """Return the plan of an apply and what it may remove, in a cluster with the needed kinds.
+
+    The writes of manifests are known without a simulation, so only the plan is made again.
+    """
+    while True:
+        plan = plan_apply(change, snapshot, setup.server_release)
+        removals = find_unknown_removals(plan, change)
+        if setup.read_link_ends is None:
+            return plan, removals
+        plans = (plan, removals.plan_if_removed) if removals else (plan,)
+        options = (AssessmentOptions(before=snapshot, writes=each.writes) for each in plans)
+        results = [ChangeResult(each, find_issues, runs=(), effects=()) for each in options]
+        with_link_ends = with_link_ends_for(results, snapshot, setup)
+        if with_link_ends is snapshot:
+            return plan, removals
+        snapshot = with_link_ends
+
+
+def _by_kind(needs: Sequence[NeededKind]) -> list[WantedKind]:
+    """Join the needs of each kind."""
+    wanted = []
+    for kind in LISTED_LINK_ENDS:
+        if of_kind := [need for need in needs if need.kind is kind.type]:
+            namespaces = {need.namespace or need.subject.namespace for need in of_kind}
+            is_everywhere = any(need.namespace is None for need in of_kind)
+            wanted.append(WantedKind(kind, namespaces, is_everywhere))
+    return wanted

@@ -1,0 +1,130 @@
+"""Works out which kinds must have been read to know whether a change breaks a link.
+
+The kinds of `kinds.LINK_ENDS` are listed only on demand, so that a new image costs no request for
+them. What is needed and still unread in the end becomes a doubt.
+
+A written Ingress may be just like the stored one, which only a request could show. But if its links
+hold, the stored one does not matter. That is not so for a NetworkPolicy: what its old version has
+allowed, another policy may deny.
+"""
+
+from collections.abc import Collection, Iterator
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
+from kschedx.changes.detection.links.link import LinkState
+from kschedx.changes.detection.links.resolver import NeededKind, needed_kinds
+from kschedx.changes.detection.links.table import LINK_KINDS
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.model.api.core import Namespace, Service
+from kschedx.model.api.network_policies import NetworkPolicy
+from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.write import Deleted, Refused
+
+_ACT_TOGETHER: Final = (NetworkPolicy,)
+"""The kinds whose objects decide about a link together, so that any change of one can break it."""
+
+
+def kinds_that_may_hide_a_risk(result: ChangeResult) -> Iterator[NeededKind]:
+    """Yield the kinds that were not read, and whose objects may have a link that breaks."""
+    needs = _needs(LinkedChange.of(result), with_blame=False)
+    return (need for need in needs if not _was_read(need, result.before))
+
+
+def kinds_to_list(result: ChangeResult) -> Iterator[NeededKind]:
+    """Yield the kinds of `kinds.LINK_ENDS` that a live cluster should still be asked for."""
+    cluster = result.before
+    needs = list(_needs(LinkedChange.of(result), with_blame=True))
+    for need in (*needs, *_needs_of_fixes(needs)):
+        name = need.kind.kind_name
+        is_unasked = name in cluster.unrequested_kinds and name not in cluster.unreadable_kinds
+        if name in LINK_END_BY_NAME and is_unasked and not _was_read(need, cluster):
+            yield need
+
+
+def _needs(change: LinkedChange, *, with_blame: bool) -> Iterator[NeededKind]:
+    """Yield the needed kinds; `with_blame` also those that only show who has broken a link."""
+    cluster = change.result.before
+    unseen = {name: each for name, each in change.changed.items() if _is_unseen(each, cluster)}
+    known = {name: each for name, each in change.changed.items() if name not in unseen}
+    for need in needed_kinds(replace(change, changed=known)):
+        # An object that the manifests or a file show is not needed from its kind's list again.
+        is_own_kind = need.kind.kind_name == need.subject.kind
+        if with_blame or not is_own_kind or issubclass(need.kind, _ACT_TOGETHER):
+            yield need._replace(namespace=need.namespace or None)
+    yield from _needs_of_unseen(unseen.values(), change, with_blame=with_blame)
+    yield from _needs_of_commands(change)
+
+
+def _own_kind(changed: ChangedObject) -> NeededKind:
+    return NeededKind(changed.name, type(changed.item), changed.name.namespace or None)
+
+
+def _is_unseen(changed: ChangedObject, cluster: Snapshot) -> bool:
+    """Return whether a written end of a link may have an earlier version that is not known."""
+    kind = LINK_END_BY_NAME.get(changed.name.kind)
+    if kind is None or not kind.is_read_from_cluster or changed.old is not None:
+        return False
+    return not _was_read(_own_kind(changed), cluster)
+
+
+def _needs_of_unseen(
+    unseen: Collection[ChangedObject], change: LinkedChange, *, with_blame: bool
+) -> Iterator[NeededKind]:
+    """Yield what the written objects need whose earlier versions are not known."""
+    yield from (_own_kind(each) for each in unseen if isinstance(each.item, _ACT_TOGETHER))
+    alone = [each for each in unseen if not isinstance(each.item, _ACT_TOGETHER)]
+    for row in LINK_KINDS:
+        touching = [_own_kind(each) for each in alone if row.is_touched_by(each)]
+        others = [kind for kind in row.reads if kind.kind_name not in LINK_END_BY_NAME]
+        yield from (need._replace(kind=kind) for need in touching for kind in others)
+        # A link that is broken for certain is reported even if the old object stays unknown.
+        if touching and (with_blame or not row.is_certain):
+            links = row.find(change.after, sorted({need.subject.namespace for need in touching}))
+            broken = {link.source.object for link in links if link.state is LinkState.BROKEN}
+            yield from (need for need in touching if need.subject in broken)
+
+
+def _needs_of_commands(change: LinkedChange) -> Iterator[NeededKind]:
+    """Yield the kinds of the objects that a script edits or deletes without a manifest."""
+    for command in change.result.commands:
+        request = command.end.request
+        in_all_namespaces = command.end.command.selection.all_namespaces
+        for write in (*request.untracked_writes, *request.untracked_deletions):
+            kind = LINK_END_BY_NAME.get(write.name.kind)
+            if kind is None or not kind.is_read_from_cluster or isinstance(write, Refused):
+                continue
+            if isinstance(write, Deleted):  # the links of any other object go with it
+                may_break = issubclass(kind.type, _ACT_TOGETHER)
+            else:
+                edits_spec = any(field.path[0] != "metadata" for field in write.changes)
+                may_break = edits_spec and not write.after.document
+            if may_break and write.name not in change.changed:
+                namespace = None if in_all_namespaces else write.name.namespace or None
+                yield NeededKind(write.name, kind.type, namespace)
+
+
+def _needs_of_fixes(needs: list[NeededKind]) -> Iterator[NeededKind]:
+    """Yield the kinds that the test of a fix needs, which may change a Service to mend a link."""
+    by_namespace = {need.subject.namespace: need for need in needs if need.kind is Service}
+    for namespace, need in by_namespace.items():
+        if need.subject.kind in LINK_END_BY_NAME:
+            continue  # the fix then changes that object
+        for row in LINK_KINDS:
+            if Service in row.reads:
+                scope = None if row.crosses_namespaces else namespace
+                yield from (NeededKind(need.subject, kind, scope) for kind in row.reads)
+
+
+def _was_read(need: NeededKind, cluster: Snapshot) -> bool:
+    """Return whether the cluster has no further objects of a kind where they are needed."""
+    as_read = cluster.before_changes or cluster
+    kind = need.kind
+    namespaces = as_read.all(Namespace)
+    if need.namespace and namespaces and need.namespace not in namespaces:
+        return True  # the change creates the namespace
+    if kind.kind_name not in as_read.unrequested_kinds:
+        return as_read.was_read(kind)
+    return need.namespace is not None and as_read.was_read(kind, need.namespace)
