@@ -34,7 +34,13 @@ from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.repository_tools import SETTINGS_GROUPS
 from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields, with_unread_fields
-from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE, OTHER_APPLIED_KINDS, Kind
+from kschedx.model.snapshot.kinds import (
+    KINDS_WITH_FULL_TEMPLATE,
+    LINK_END_BY_NAME,
+    OTHER_APPLIED_KINDS,
+    Kind,
+)
+from kschedx.model.snapshot.other_objects import name_of_kind
 from kschedx.model.snapshot.snapshot import Original, Source, decode_original
 
 RENDER_IT_YOURSELF: Final = (
@@ -136,8 +142,8 @@ class ManifestBuilder(SnapshotBuilder):
         item = OtherResource.of(api_version, kind, value, source, self._namespace)
         if item is not None and (item.makes_pods or item.replica_range is not None):
             self.custom[item.group, kind, item.namespace, item.name] = item
-            return
-        self.count_skipped(kind)
+        elif name_of_kind(api_version, kind) not in LINK_END_BY_NAME:
+            self.count_skipped(kind)
 
     def add(self, kind: Kind, item: Object, source: Source, original: Original) -> None:
         whole = decode_original(original)

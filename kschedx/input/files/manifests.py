@@ -65,7 +65,7 @@ from kschedx.model.api.workloads.workload import Workload, runs_to_completion
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD_HOOKS
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields
 from kschedx.model.snapshot.custom_resources import CustomResource
-from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
+from kschedx.model.snapshot.kinds import BY_TYPE, LINK_END_BY_NAME, WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 
 if TYPE_CHECKING:
@@ -304,7 +304,9 @@ class Manifests(Record, dict=True):
 
     @property
     def nothing_to_check(self) -> bool:
-        """Whether the manifests have no workload, pod, hook or PodDisruptionBudget to check."""
+        """Whether the manifests have no workload, pod, hook, budget or end of a link to check."""
+        if any(kind in LINK_END_BY_NAME or kind == "Service" for kind, _, _ in self.documents):
+            return False
         objects = (
             item for items in self.applied_objects.objects.values() for item in items.values()
         )

@@ -71,6 +71,7 @@ REPLACE_PORT = json.dumps([{"op": "replace", "path": NUMBER, "value": 81}])
 SCRIPTS = {
     "apply": (applying(ingress(81)), {"web": (80, 81)}),
     "create": (applying(ingress(81, "new")), {"new": (None, 81)}),
+    "generate": ("kubectl create ing new --rule='a.com/*=web:81,tls'", {"new": (None, 81)}),
     "patch": (f"kubectl patch ing web --type=json -p '{REPLACE_PORT}'", {"web": (80, 81)}),
     "patch of a new one": (
         f"{applying(ingress(79, 'new'))}kubectl patch ing new --type=json -p '{REPLACE_PORT}'",
@@ -97,8 +98,8 @@ def test_a_script_changes_the_routes_that_it_names(tmp_path, script, ports, is_s
 
 
 def test_check_compares_a_route_with_that_of_the_base(tmp_path):
-    (old := tmp_path / "old.json").write_text(as_list([WEB[1], ingress(80), ingress(80, "gone")]))
-    (new := tmp_path / "new.json").write_text(as_list([WEB[1], ingress(81)]))
+    (old := tmp_path / "old.json").write_text(as_list([ingress(80), ingress(80, "gone")]))
+    (new := tmp_path / "new.json").write_text(as_list([ingress(81)]))
 
     ports = changed_ports("check", "--no-cluster", "--prune", "--base", str(old), str(new))
 

@@ -45,8 +45,8 @@ def event(number, reason, message, kind="Warning"):
 @pytest.mark.parametrize(
     ("version", "kind", "may_matter"),
     [
-        ("networking.k8s.io/v1", "Ingress", False),
-        ("monitoring.coreos.com/v1", "PodMonitor", False),
+        ("networking.k8s.io/v1", "IngressClass", False),
+        ("azmonitoring.coreos.com/v1", "PodMonitor", False),
         ("karpenter.k8s.aws/v1alpha1", "AWSNodeTemplate", True),
         ("apps/v1", "Deploymnet", True),
     ],

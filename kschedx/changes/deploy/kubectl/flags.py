@@ -86,7 +86,7 @@ _LENIENT_VERBS: Final = {
     "logs": f"{_READING} follow,f",
     **{
         f"create {kind}": f"{_CREATING} from-literal= from-file= from-env-file= type= cert= key= "
-        "role= clusterrole="
+        "role= clusterrole= serviceaccount= rule= default-backend="
         for kind in _UNREAD_KINDS.split()
     },
 }

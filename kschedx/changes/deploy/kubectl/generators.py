@@ -84,6 +84,8 @@ def _partial_object(call: KubectlCall) -> RequestedObject:
     name = arguments[0]
     if kind.name.endswith("RoleBinding"):
         return RequestedObject(kind, name, manifest=_binding(call, kind.name, name))
+    if kind.name == "Ingress":
+        return RequestedObject(kind, name, manifest=_ingress(call, name))
 
     keys.extend(_keys_in_flags(call))
     manifest = {"metadata": {"name": name}, "data": dict.fromkeys(keys, "")}
@@ -146,14 +148,55 @@ def _int_or_string(text: str) -> int | str:
 
 
 def _binding(call: KubectlCall, kind: str, name: str) -> Value:
-    """Return the manifest of a RoleBinding or ClusterRoleBinding, without its subjects.
+    """Return the manifest of a RoleBinding or ClusterRoleBinding, without users and groups.
 
     The role matters, because the API server refuses a later change of `roleRef`.
     """
     group = "rbac.authorization.k8s.io"
     role_kind = "Role" if call.flag_text("role") else "ClusterRole"
     role = {"apiGroup": group, "kind": role_kind, "name": _required_flag(call, role_kind.lower())}
-    return {"apiVersion": f"{group}/v1", "kind": kind, "metadata": {"name": name}, "roleRef": role}
+    manifest: Value = {"apiVersion": f"{group}/v1", "kind": kind, "metadata": {"name": name}}
+    subjects = []
+    for account in call.flags.get("serviceaccount", ()):
+        namespace, _, account_name = account.partition(":")
+        if not (namespace and account_name):
+            raise UnreadableError("--serviceaccount must be like NAMESPACE:NAME")
+        subjects.append({"kind": "ServiceAccount", "name": account_name, "namespace": namespace})
+    return manifest | {"roleRef": role} | ({"subjects": subjects} if subjects else {})
+
+
+def _ingress(call: KubectlCall, name: str) -> Value:
+    """Return the manifest of an Ingress, without its class, its annotations and TLS."""
+    spec: Value = {}
+    if default_backend := call.flag_text("default-backend"):
+        spec["defaultBackend"] = _ingress_backend(default_backend)
+    paths_by_host: dict[str, list[Value]] = {}
+    for rule in call.flags.get("rule", ()):  # such as "example.com/api*=web:80,tls"
+        address, _, target = rule.partition("=")
+        host, _, path = address.partition("/")
+        paths_by_host.setdefault(host, []).append(
+            {
+                "path": f"/{path.removesuffix('*')}",
+                "pathType": "Prefix" if path.endswith("*") else "Exact",
+                "backend": _ingress_backend(target.partition(",")[0]),
+            }
+        )
+    for host, paths in paths_by_host.items():
+        spec.setdefault("rules", []).append(
+            ({"host": host} if host else {}) | {"http": {"paths": paths}}
+        )
+    if not spec:
+        raise UnreadableError(f"{call.name} needs --rule or --default-backend")
+    version = "networking.k8s.io/v1"
+    return {"apiVersion": version, "kind": "Ingress", "metadata": {"name": name}, "spec": spec}
+
+
+def _ingress_backend(text: str) -> Value:
+    service, _, port = text.partition(":")
+    if not (service and port):
+        raise UnreadableError("the backend of an Ingress must be like SERVICE:PORT")
+    field = "number" if _NUMBER.fullmatch(port) else "name"
+    return {"service": {"name": service, "port": {field: _int_or_string(port)}}}
 
 
 def _required_flag(call: KubectlCall, flag: str) -> str:
