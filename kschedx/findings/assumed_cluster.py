@@ -22,6 +22,7 @@ from kschedx.findings.findings import Finding
 from kschedx.findings.finished_jobs import is_soon_deleted
 from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.core import Namespace
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import LabelSelector, Object, ObjectMeta, StringMap
 from kschedx.model.api.node import Node, NodeStatus
 from kschedx.model.api.pod import Affinity, Pod, PodSpec, PodStatus
@@ -195,6 +196,8 @@ def with_base_installed(
         unreadable_kinds=cluster.unreadable_kinds,
         sources={**applied.after.sources, **claim_sources},
     )
+    # The simulation takes only the limits from autoscalers, but their links need all of them.
+    after = after.with_objects(base.all_objects.all(HorizontalPodAutoscaler).values())
 
     # A Job with a short ttlSecondsAfterFinished is gone before the next change is applied. So is
     # the run of a CronJob, which would otherwise pass for the next run, with a pod that has room.

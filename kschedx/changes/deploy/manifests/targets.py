@@ -22,7 +22,7 @@ from kschedx.changes.deploy.target import (
     difference_of,
     workloads_of,
 )
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.validation import ValidationFault
 from kschedx.model.api.workloads.job import CronJob
@@ -141,6 +141,7 @@ def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
         item = apply_defaults(manifest, sync.release)
         if isinstance(item, Workload) and write and isinstance(write.after.typed_object, Workload):
             item = item.with_templates_of(write.after.typed_object)
+            item = with_facts(item, links=write.after.typed_object.metadata.facts.links)
         return Target(item, None, name, place, NEW, refused, replaced_object=before)
     # An update gives no new pod to a bare pod, nor to a Job if the update is refused.
     keeps_pods = runs_to_completion(before) and (problems or isinstance(before, Pod))

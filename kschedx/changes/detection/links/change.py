@@ -12,7 +12,7 @@ from kschedx.changes.deploy.link_ends import changes_by_writes, typed_link_end
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.wording.references import ObjectName
@@ -34,6 +34,8 @@ class ChangedObject(Record):
     """The object before the change; None if it is created, or if its kind was not read."""
     new: Object | None
     """The object after the change; None if it is deleted."""
+    ignored_labels: Collection[str] = ()
+    """The keys of the labels whose loss does not count."""
 
     @property
     def item(self) -> Object:
@@ -65,6 +67,23 @@ class ChangedObject(Record):
         old = [template.metadata.labels for template in self.old_templates]
         new = [template.metadata.labels for template in self.new_templates]
         return old != new
+
+    @property
+    def loses_pod_label(self) -> bool:
+        """Whether the pods of a workload that stays lose a label, or get another value for one."""
+        versions = zip(self.old_templates, self.new_templates, strict=False)
+        return any(self._lacks_label(old.metadata, new.metadata) for old, new in versions)
+
+    @property
+    def loses_label(self) -> bool:
+        """Whether the object itself loses a label, or gets another value for one."""
+        if self.old is None or self.new is None:
+            return False
+        return self._lacks_label(self.old.metadata, self.new.metadata)
+
+    def _lacks_label(self, old: ObjectMeta, new: ObjectMeta) -> bool:
+        lost = old.labels.items() - new.labels.items()
+        return any(key not in self.ignored_labels for key, _ in lost)
 
     def changes_spec_of(self, *kinds: type[Object]) -> bool:
         """Return whether the object has one of these kinds, and changes outside its metadata."""

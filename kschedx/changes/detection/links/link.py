@@ -83,6 +83,14 @@ class Moment(Enum):
 class LinkCode(StrEnum):
     """The name of a kind of link. Baselines store it, so it never changes."""
 
+    AUTOSCALER_REQUEST = "autoscaler-request"
+    AUTOSCALER_WORKLOAD = "autoscaler-workload"
+    BUDGET = "budget"
+    CLAIM_MOUNT = "claim-mount"
+    CLUSTER_ROLE_BINDING = "cluster-role-binding"
+    POD_MONITOR = "pod-monitor"
+    ROLE_BINDING = "role-binding"
+    SERVICE_MONITOR = "service-monitor"
     MOVED_PORT = "moved-port"
     MOVED_TARGET_PORT = "moved-target-port"
     PORT_OF_OLD_PODS = "port-of-old-pods"

@@ -5,8 +5,9 @@ that was broken already is not the fault of the change. `table.py` lists the kin
 """
 
 from collections.abc import Hashable, Iterator, Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
+from kschedx.base.record import replace
 from kschedx.changes.detection.links.change import LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import (
@@ -21,6 +22,9 @@ from kschedx.changes.detection.links.table import LINK_KINDS
 from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.wording.references import ObjectName
+
+VERSION_LABELS: Final = ("app.kubernetes.io/version", "chart", "helm.sh/chart")
+"""The labels that change with each release. No object that is unread is assumed to select them."""
 
 
 class Breakage(NamedTuple):
@@ -42,8 +46,9 @@ class NeededKind(NamedTuple):
 
 def needed_kinds(change: LinkedChange) -> Iterator[NeededKind]:
     """Yield the kinds that must have been read to know whether a change breaks a link."""
+    changes = [replace(each, ignored_labels=VERSION_LABELS) for each in change.changed.values()]
     for kind in _kinds_for(change):
-        for changed in filter(kind.is_touched_by, change.changed.values()):
+        for changed in filter(kind.is_touched_by, changes):
             namespace = None if kind.crosses_namespaces else changed.name.namespace
             for needed in kind.reads:
                 yield NeededKind(changed.name, needed, namespace)

@@ -8,10 +8,21 @@ one.
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.changes.detection.links import target_ports
+from kschedx.changes.detection.links import (
+    autoscalers,
+    bindings,
+    budgets,
+    monitors,
+    mounts,
+    target_ports,
+)
 from kschedx.changes.detection.links.link import LinkCode, LinkKind, Moment
 from kschedx.changes.verdicts.risk import Verdict
+from kschedx.model.api.bindings import ClusterRoleBinding, RoleBinding
 from kschedx.model.api.core import Service
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.monitors import PodMonitor, ServiceMonitor
+from kschedx.model.api.policy import PodDisruptionBudget
 
 LINK_KINDS: Final[Sequence[LinkKind]] = (
     # A Service's numeric targetPort to a container. The port moves, and the target stays.
@@ -41,6 +52,78 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         find=target_ports.find_links,
         explain=target_ports.explain_old_pods,
         moment=Moment.DURING,
+    ),
+    # A claim among a workload's volumes to a container that mounts it.
+    LinkKind(
+        code=LinkCode.CLAIM_MOUNT,
+        verdict=Verdict.CAUTION,
+        is_touched_by=mounts.is_touched_by,
+        reads=(),
+        find=mounts.find_links,
+        explain=mounts.explain,
+    ),
+    # A binding to the ServiceAccount of running pods.
+    LinkKind(
+        code=LinkCode.ROLE_BINDING,
+        verdict=Verdict.CAUTION,
+        is_touched_by=bindings.touches_role_bindings,
+        reads=(RoleBinding,),
+        find=bindings.find_links,
+        explain=bindings.explain,
+    ),
+    LinkKind(
+        code=LinkCode.CLUSTER_ROLE_BINDING,
+        verdict=Verdict.CAUTION,
+        is_touched_by=bindings.touches_cluster_role_bindings,
+        reads=(ClusterRoleBinding,),
+        find=bindings.find_links,
+        explain=bindings.explain,
+        crosses_namespaces=True,
+    ),
+    # An autoscaler to its workload, and to the requests that its targets are relative to.
+    LinkKind(
+        code=LinkCode.AUTOSCALER_WORKLOAD,
+        verdict=Verdict.CAUTION,
+        is_touched_by=autoscalers.touches_workload_links,
+        reads=(),
+        find=autoscalers.find_workload_links,
+        explain=autoscalers.explain_missing_workload,
+    ),
+    LinkKind(
+        code=LinkCode.AUTOSCALER_REQUEST,
+        verdict=Verdict.CAUTION,
+        is_touched_by=autoscalers.touches_request_links,
+        reads=(HorizontalPodAutoscaler,),
+        find=autoscalers.find_request_links,
+        explain=autoscalers.explain_missing_request,
+    ),
+    # A disruption budget to pods.
+    LinkKind(
+        code=LinkCode.BUDGET,
+        verdict=Verdict.CAUTION,
+        is_touched_by=budgets.is_touched_by,
+        reads=(PodDisruptionBudget,),
+        find=budgets.find_links,
+        explain=budgets.explain,
+    ),
+    # A monitor of Prometheus to Services or pods, and to their ports.
+    LinkKind(
+        code=LinkCode.SERVICE_MONITOR,
+        verdict=Verdict.CAUTION,
+        is_touched_by=monitors.touches_service_monitors,
+        reads=(ServiceMonitor, Service),
+        find=monitors.find_service_links,
+        explain=monitors.explain,
+        crosses_namespaces=True,
+    ),
+    LinkKind(
+        code=LinkCode.POD_MONITOR,
+        verdict=Verdict.CAUTION,
+        is_touched_by=monitors.touches_pod_monitors,
+        reads=(PodMonitor,),
+        find=monitors.find_pod_links,
+        explain=monitors.explain,
+        crosses_namespaces=True,
     ),
 )
 """All kinds of links. Of two risks with the same verdict, that of the earlier row comes first."""
