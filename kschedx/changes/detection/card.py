@@ -9,14 +9,17 @@ of which the card shows the most important one.
 from collections.abc import Iterator
 
 from kschedx.base.record import replace
-from kschedx.base.words import as_sentence, format_count
+from kschedx.base.words import as_sentence, as_sentence_keeping_names, format_count
 from kschedx.changes.detection.detectors.namespaces import namespace_notes
 from kschedx.changes.detection.grace_periods import grace_period_rows
 from kschedx.changes.detection.other_times import OTHER_TIMES_ROW
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.failing_workloads import already_failing_workloads
 from kschedx.changes.scenarios.summary import OTHER_ORDER_ROW, Summary, already_failing_rows
-from kschedx.changes.verdicts.risk import DRAIN, RiskCode
+from kschedx.changes.verdicts.risk import DRAIN, RiskCode, origin_of
+from kschedx.model.api.core import Service
+from kschedx.model.cluster.workloads.ownership import Owner, pods_by_owner
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.effects import dip_clause
 from kschedx.rows.row import Label, Row, fit_rows_to_card
 
@@ -109,14 +112,35 @@ def _notes(result: ChangeResult) -> Iterator[str]:
     yield from result.notes
 
 
-def outlook_of(result: ChangeResult) -> str:
-    """Return the card's closing sentences, on the state in which the change ends; may be empty."""
+def outlook_of(result: ChangeResult, before: Snapshot | None = None) -> str:
+    """Return the card's closing sentences, on the state in which the change ends; may be empty.
+
+    If `result` is about one rollout of a larger change, `before` is the cluster before all of that.
+    """
     risks = result.assessment.risks
     if risks and risks[0].code is RiskCode.UNDONE:
         return ""  # a controller takes the change back, so the simulated state does not last
+    if risks and risks[0].code is RiskCode.BROKEN_LINK and origin_of(risks[0]).outlook:
+        return origin_of(risks[0]).outlook  # the simulation takes every probe to succeed
     # For a held rollout, a Harm row already says after how many pods it stops.
     main = None if _is_held_and_cannot_restart(result) else main_summary(result)
-    sentences = [(main or Summary()).outlook, result.script_flow_text]
+    summary = main or Summary()
+    serving = _describe_serving_pods(summary, result, before or result.before)
+    sentences = [serving, summary.outlook, result.script_flow_text]
     if not any(risk.effect for risk in risks) and (dip := dip_clause(result.effects)):
         sentences.append(as_sentence(dip))
     return " ".join(filter(None, sentences))
+
+
+def _describe_serving_pods(summary: Summary, result: ChangeResult, before: Snapshot) -> str:
+    """Return the sentence on the old pods of a stuck rollout, in view of their Services."""
+    after = result.world.snapshot
+    if not (summary.serving_pods_text and before.changed_keys(Service, after)):
+        return summary.serving_pods_text
+    from kschedx.changes.detection.links.service_ports import describe_lost_traffic, traffic_to
+
+    owner = next(part for part, other in result.summaries.items() if other is summary)
+    pods = pods_by_owner(before).get(owner, ()) if isinstance(owner, Owner) else ()
+    traffic = [each for pod in pods[:1] for each in traffic_to(pod, before, after)]
+    lost = describe_lost_traffic(traffic, "the old pods")
+    return as_sentence_keeping_names(lost) if lost else summary.serving_pods_text

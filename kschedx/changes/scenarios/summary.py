@@ -38,6 +38,11 @@ class Summary(Record):
     symptom: str = ""
     """A clause that `cause` explains, such as "the new pod stays Pending"; may be empty."""
 
+    serving_pods_text: str = ""
+    """A sentence before `outlook` on the old pods that serve while a rollout is stuck, or empty.
+
+    It is apart from `outlook`, because it is untrue if the change moves a Service away from them.
+    """
     dip_rows: tuple[Row, ...] = ()
     """The rows on a temporary drop in Ready pods.
 

@@ -52,6 +52,11 @@ def _as_risk(broken: BrokenLink, kind: LinkKind, link: Link, change: LinkedChang
     ends = list(filter(None, (broken.stayed_behind, broken.source, broken.target)))
     written = [end.object for end in ends if end.object in change.written]
     touching = (name for name, changed in change.changed.items() if kind.is_touched_by(changed))
+    fields = (
+        replace(field, object=end.object)
+        for end in ends
+        for field in filter(None, (end.field, end.default_from))
+    )
     source = broken.source
     target = broken.target and broken.target.object
     origin = RiskOrigin(
@@ -61,9 +66,7 @@ def _as_risk(broken: BrokenLink, kind: LinkKind, link: Link, change: LinkedChang
         broken.rows,
         broken.outlook,
         facts=broken,
-        suspect_fields=tuple(
-            dict.fromkeys(replace(end.field, object=end.object) for end in ends if end.field)
-        ),
+        suspect_fields=tuple(dict.fromkeys(fields)),
         about=" ".join(
             str(part) for part in (kind.code, source.object, source.value, target) if part
         ),

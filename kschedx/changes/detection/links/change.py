@@ -183,6 +183,14 @@ class LinkedChange(Record, dict=True):
         """The objects that the change writes or deletes, including those that stay as they are."""
         return {write.name for write in self.result.writes}
 
+    def is_written_later(self, name: ObjectName, *, than: ObjectName) -> bool:
+        """Return whether a script writes one object only in a later command than another."""
+        first_command: dict[ObjectName, int] = {}
+        for position, command in enumerate(self.result.commands):
+            for write in command.end.writes:
+                first_command.setdefault(write.name, position)
+        return first_command.get(name, 0) > first_command.get(than, len(self.result.commands))
+
     def may_make_services_in(self, namespace: str) -> bool:
         """Return whether an unread part of the change, or an operator, may make Services there.
 

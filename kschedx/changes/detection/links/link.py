@@ -26,6 +26,8 @@ class LinkEnd(Record):
     """Where a manifest has the field; None if the end is the object as a whole."""
     value: str | int | None = None
     """The port, name or label in the field; None if there is no single one. It is no secret."""
+    default_from: SuspectField | None = None
+    """The field that gives the value if a manifest lacks `field`, as a port does for its target."""
 
 
 class LinkState(Enum):
@@ -121,6 +123,8 @@ class LinkKind(Record, kw_only=True):
     """Where the field is, and how it finds its other end. Rows that share it share the work."""
     explain: ExplainLink
     """The narrow condition under which a newly broken link is a risk, and its words."""
+    explain_unknown: ExplainLink | None = None
+    """The doubt about a link that cannot be resolved, if the unread `reads` do not cover that."""
     moment: Moment = Moment.AFTER
     crosses_namespaces: bool = False
     """Whether the ends can be in different namespaces, so that `reads` are needed in all."""

@@ -73,12 +73,13 @@ def links_broken_by(change: LinkedChange) -> Iterator[Breakage]:
             continue
         later = change.during if kind.moment is Moment.DURING else change.after
         for link in resolve(kind, later, namespaces).values():
-            if link.state is not LinkState.BROKEN:
+            explain = kind.explain if link.state is LinkState.BROKEN else kind.explain_unknown
+            if link.state is LinkState.HOLDS or explain is None:
                 continue
             old = resolve(kind, change.before, namespaces).get(link.key)
             if old is not None and old.state is LinkState.BROKEN:
                 continue
-            if explanation := kind.explain(old, link, change):
+            if explanation := explain(old, link, change):
                 yield Breakage(kind, link, explanation)
 
 

@@ -14,6 +14,8 @@ from kschedx.changes.detection.links import (
     budgets,
     monitors,
     mounts,
+    probes,
+    routes,
     target_ports,
 )
 from kschedx.changes.detection.links.link import LinkCode, LinkKind, Moment
@@ -23,13 +25,62 @@ from kschedx.model.api.core import Service
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.monitors import PodMonitor, ServiceMonitor
 from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.routes import GRPCRoute, HTTPRoute, Ingress
 
 LINK_KINDS: Final[Sequence[LinkKind]] = (
+    # A route to the port of a Service.
+    LinkKind(
+        code=LinkCode.ROUTE_PORT,
+        verdict=Verdict.UNSAFE,
+        is_touched_by=routes.INGRESSES.may_lose_port,
+        reads=(Ingress, Service),
+        find=routes.INGRESSES.find_port_links,
+        explain=routes.INGRESSES.explain_port,
+        is_certain=True,
+    ),
+    LinkKind(
+        code=LinkCode.ROUTE_PORT,
+        verdict=Verdict.UNSAFE,
+        is_touched_by=routes.GATEWAY_ROUTES.may_lose_port,
+        reads=(HTTPRoute, GRPCRoute, Service),
+        find=routes.GATEWAY_ROUTES.find_port_links,
+        explain=routes.GATEWAY_ROUTES.explain_port,
+        crosses_namespaces=True,
+        is_certain=True,
+    ),
+    # A route to a Service.
+    LinkKind(
+        code=LinkCode.ROUTE_SERVICE,
+        verdict=Verdict.CAUTION,
+        is_touched_by=routes.INGRESSES.may_lose_service,
+        reads=(Ingress, Service),
+        find=routes.INGRESSES.find_service_links,
+        explain=routes.INGRESSES.explain_service,
+    ),
+    LinkKind(
+        code=LinkCode.ROUTE_SERVICE,
+        verdict=Verdict.CAUTION,
+        is_touched_by=routes.GATEWAY_ROUTES.may_lose_service,
+        reads=(HTTPRoute, GRPCRoute, Service),
+        find=routes.GATEWAY_ROUTES.find_service_links,
+        explain=routes.GATEWAY_ROUTES.explain_service,
+        crosses_namespaces=True,
+    ),
+    # A probe to the port of a container. If the rollout waits for the probe, the verdict is Stuck.
+    LinkKind(
+        code=LinkCode.PROBE_PORT,
+        verdict=Verdict.UNSAFE,
+        is_touched_by=target_ports.loses_container_port,
+        reads=(),
+        find=probes.find_links,
+        explain=probes.explain_moved_port,
+        explain_unknown=probes.explain_unread_probes,
+    ),
     # A Service's numeric targetPort to a container. The port moves, and the target stays.
     LinkKind(
         code=LinkCode.MOVED_PORT,
         verdict=Verdict.UNSAFE,
-        is_touched_by=target_ports.changes_container_ports,
+        is_touched_by=target_ports.moves_either_end,
         reads=(Service,),
         find=target_ports.find_links,
         explain=target_ports.explain_moved_port,
@@ -38,7 +89,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
     LinkKind(
         code=LinkCode.MOVED_TARGET_PORT,
         verdict=Verdict.CAUTION,
-        is_touched_by=target_ports.changes_service,
+        is_touched_by=target_ports.moves_target,
         reads=(Service,),
         find=target_ports.find_links,
         explain=target_ports.explain_moved_target,
@@ -47,7 +98,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
     LinkKind(
         code=LinkCode.PORT_OF_OLD_PODS,
         verdict=Verdict.CAUTION,
-        is_touched_by=target_ports.changes_container_ports,
+        is_touched_by=target_ports.loses_container_port,
         reads=(Service,),
         find=target_ports.find_links,
         explain=target_ports.explain_old_pods,

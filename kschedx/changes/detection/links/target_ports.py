@@ -1,159 +1,269 @@
 """The links from a Service's numeric `targetPort` to the port of a container.
 
 A container can listen on a port that it does not declare, so a number that matches no declared port
-proves nothing. It counts only if it did match before the change.
+proves nothing. It counts only if the target did match before the change.
 """
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
+from kschedx.base.record import Record
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster, PodSource
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
+from kschedx.changes.detection.links.mentions import is_mentioned, unread_settings_doubt
 from kschedx.changes.detection.links.pod_ports import (
     DeclaredPort,
     declared_port,
     declared_ports,
     moved_port,
 )
+from kschedx.changes.detection.links.service_ports import has_endpoints, same_port_in, target_of
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
+from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.model.api.core import Service, ServicePort
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import Where
 
 
 class _Key(NamedTuple):
-    """One port of a Service, and pods that the Service selects."""
+    """A number to which a Service sends, and pods that the Service selects."""
 
     service: ObjectName
-    port_name: str
-    """The name of the port, which only a Service with a single port may leave empty."""
+    number: int
+    protocol: str
     pods: tuple[ObjectName, int]
 
 
-def changes_service(changed: ChangedObject) -> bool:
-    """Return whether a Service is created, deleted or gets another spec."""
-    return changed.changes_spec_of(Service)
+def moves_target(changed: ChangedObject) -> bool:
+    """Return whether a Service that exists already gets another selector or a new targetPort."""
+    old = changed.old
+    new = changed.new
+    if not (isinstance(old, Service) and isinstance(new, Service)):
+        return False
+    new_targets = set(map(target_of, new.spec.ports)) - set(map(target_of, old.spec.ports))
+    return bool(new_targets) or old.spec.selector != new.spec.selector
 
 
-def changes_container_ports(changed: ChangedObject) -> bool:
-    """Return whether a workload that exists already gets other container ports."""
-    old = [declared_ports(template.spec) for template in changed.old_templates]
-    new = [declared_ports(template.spec) for template in changed.new_templates]
-    return bool(old and new) and old != new
+def loses_container_port(changed: ChangedObject) -> bool:
+    """Return whether a workload no longer declares a port, or is deleted with one."""
+    old = (port for template in changed.old_templates for port in declared_ports(template.spec))
+    new = (port for template in changed.new_templates for port in declared_ports(template.spec))
+    return bool({port.number for port in old} - {port.number for port in new})
+
+
+def moves_either_end(changed: ChangedObject) -> bool:
+    """Return whether a Service or a workload moves its end of a link."""
+    return moves_target(changed) or loses_container_port(changed)
 
 
 def find_links(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[Link]:
     """Yield a link for each numeric targetPort and each workload that its Service selects."""
     for namespace in namespaces:
-        for service in cluster.objects(Service, namespace):
-            if not service.spec.selector or service.spec.type == "ExternalName":
-                continue
-            for pods in cluster.selected_by(namespace, service.spec.selector):
+        for service in filter(has_endpoints, cluster.objects(Service, namespace)):
+            for pods in _selected(service, cluster):
                 for port in service.spec.ports:
-                    if isinstance(_target_of(port), int) and not pods.is_switched_off:
-                        yield _link(service, port, pods)
+                    if isinstance(number := target_of(port), int):
+                        yield _link(service, port, number, pods)
 
 
-def _target_of(port: ServicePort) -> int | str:
-    return port.target_port or port.port
+def _selected(service: Service, cluster: LinkedCluster) -> list[PodSource]:
+    selected = cluster.selected_by(service.namespace, service.spec.selector)
+    return [pods for pods in selected if not pods.is_switched_off]
 
 
-def _link(service: Service, port: ServicePort, pods: PodSource) -> Link:
+def _link(service: Service, port: ServicePort, number: int, pods: PodSource) -> Link:
     name = ObjectName.of(service)
-    key = "targetPort" if port.target_port else "port"
-    field = SuspectField(("spec", "ports", Where(("port",), str(port.port)), key))
-    declared = declared_port(pods.spec, _target_of(port), port.protocol)
+    in_port = "spec", "ports", Where(("port",), str(port.port))
+    field = SuspectField((*in_port, "targetPort"))
+    declared = declared_port(pods.spec, number, port.protocol)
     return Link(
-        _Key(name, port.name, pods.key),
-        LinkEnd(name, field, _target_of(port)),
+        _Key(name, number, port.protocol or "TCP", pods.key),
+        LinkEnd(name, field, number, default_from=SuspectField((*in_port, "port"))),
         declared.as_end(pods.name) if declared else LinkEnd(pods.name),
         LinkState.HOLDS if declared else LinkState.BROKEN,
     )
 
 
-def _port_in(cluster: LinkedCluster, key: _Key) -> ServicePort:
-    service = cluster.get(Service, key.service.namespace, key.service.name)
-    assert service is not None
-    return next(port for port in service.spec.ports if port.name == key.port_name)
+class _Ends(Record):
+    """Both ends of a link before and after a change."""
+
+    key: _Key
+    service: Service
+    ports: Sequence[ServicePort]
+    """The ports of the Service that send to the link's number."""
+    old_port: DeclaredPort
+    """The container's port to which they led before the change."""
+    old_pods: PodSource
+    pods: PodSource
+
+    @property
+    def is_headless(self) -> bool:
+        """Whether clients connect to the pods themselves, mostly with a port of their own."""
+        return self.service.spec.cluster_ip == "None"
+
+    @property
+    def moved_port(self) -> DeclaredPort | None:
+        """The port that takes the place of `old_port`; None if that has not moved."""
+        old = self.old_port
+        return moved_port(self.old_pods.spec, self.pods.spec, old.number, old.protocol)
 
 
-def _repairs(service: ObjectName, port: ServicePort, declared: DeclaredPort) -> tuple[Repair, ...]:
-    path = "spec", "ports", f"[{port.port}]", "targetPort"
-    by_number = Repair((FieldValue(service, path, declared.number),))
-    if not declared.name:
-        return (by_number,)
-    return Repair((FieldValue(service, path, declared.name),), "the name of that port"), by_number
-
-
-def explain_moved_port(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
-    """Explain a declared port that moves while the target stays."""
-    key = new.key
+def _ends_of(link: Link, change: LinkedChange) -> _Ends | None:
+    """Return the ends of a link; None unless its Service led to a declared port before."""
+    key = link.key
     assert isinstance(key, _Key)
-    before = change.before.pod_source(key.pods)
-    after = change.after.pod_source(key.pods)
-    if not (old and before and after) or old.source.value != new.source.value:
+    old = change.before.get(Service, key.service.namespace, key.service.name)
+    new = change.after.get(Service, key.service.namespace, key.service.name)
+    pods = change.after.pod_source(key.pods)
+    if not (old and new and pods and has_endpoints(old)):
         return None
-    port = _port_in(change.after, key)
-    number = int(_target_of(port))
-    moved = moved_port(before.spec, after.spec, number, port.protocol)
-    if moved is None:
+    old_pods = _predecessor(pods, _selected(old, change.before), _selected(new, change.after))
+    ports = [
+        port
+        for port in new.spec.ports
+        if (target_of(port), port.protocol or "TCP") == (key.number, key.protocol)
+    ]
+    earlier = same_port_in(old, ports[0], new)
+    old_port = (
+        earlier and old_pods and declared_port(old_pods.spec, target_of(earlier), key.protocol)
+    )
+    return _Ends(key, new, ports, old_port, old_pods, pods) if old_port and old_pods else None
+
+
+def _predecessor(
+    pods: PodSource, before: Sequence[PodSource], after: Sequence[PodSource]
+) -> PodSource | None:
+    """Return the pods that a Service selected in the place of `pods`; None if there were none."""
+    if len(before) == len(after) == 1:
+        return before[0]  # this may be another workload, as after a renaming
+    return next((old for old in before if old.key == pods.key), None)
+
+
+def target_values(
+    service: Service, ports: Sequence[ServicePort], target: int | str
+) -> tuple[FieldValue, ...]:
+    """Return the values that give these ports of a Service another targetPort."""
+    values = []
+    for port in ports:
+        # A number can be listed twice, for TCP and for UDP. Such ports have names.
+        is_number_shared = sum(other.port == port.port for other in service.spec.ports) > 1
+        path = "spec", "ports", f"[{port.name if is_number_shared else port.port}]", "targetPort"
+        values.append(FieldValue(ObjectName.of(service), path, target))
+    return tuple(values)
+
+
+def _by_name(ends: _Ends, port: DeclaredPort) -> tuple[Repair, ...]:
+    """Return the repair that names the port, if the old pods know it by that name too."""
+    if not port.name or port.name != ends.old_port.name:
+        return ()
+    return (Repair(target_values(ends.service, ends.ports, port.name), "the name of that port"),)
+
+
+def _by_number(ends: _Ends, port: DeclaredPort) -> Repair:
+    return Repair(target_values(ends.service, ends.ports, port.number))
+
+
+def _describe_pods(ends: _Ends, change: LinkedChange) -> str:
+    """Return the words for the pods of a link, which name their workload if there are others."""
+    has_one_workload = len(_selected(ends.service, change.after)) == 1
+    is_same = has_one_workload and ends.pods.name == ends.old_pods.name
+    return "its pods" if is_same else f"the pods of {ends.pods.name}"
+
+
+def explain_moved_port(
+    old: Link | None, new: Link, change: LinkedChange
+) -> BrokenLink | Doubt | None:
+    """Explain a declared port that moves, while nothing but the target keeps the old number."""
+    ends = _ends_of(new, change)
+    if ends is None or ends.old_port.number != ends.key.number or not (moved := ends.moved_port):
         return None
+    number = ends.key.number
+    clause = f"{ends.key.service} may stop reaching {_describe_pods(ends, change)}"
+    is_still_used = is_mentioned(number, ends.pods, change.after)
+    if is_still_used is None:
+        return unread_settings_doubt(ends.pods.name, clause, ends.pods.name)
+    if is_still_used:
+        return None
+    verb = "publishes" if ends.is_headless else "sends to"
     return BrokenLink(
-        _repairs(key.service, port, moved),
+        (*_by_name(ends, moved), _by_number(ends, moved)),
         source=new.source,
-        target=moved.as_end(after.name),
+        target=moved.as_end(ends.pods.name),
         stayed_behind=new.source,
-        clause=f"{key.service} may stop reaching its pods",
+        clause=clause,
         cause=f"the change moves their port from {number} to {moved.number}, "
-        f"but the Service still sends to {number}",
+        f"but the Service still {verb} {number}",
         is_certain=False,
+        verdict=Verdict.CAUTION if ends.is_headless else None,
     )
 
 
-def explain_moved_target(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
+def explain_moved_target(
+    old: Link | None, new: Link, change: LinkedChange
+) -> BrokenLink | Doubt | None:
     """Explain a target that moves to a port which nothing in the pod mentions."""
-    key = new.key
-    assert isinstance(key, _Key)
-    after = change.after.pod_source(key.pods)
-    if not (old and after) or old.source.value == new.source.value:
+    ends = _ends_of(new, change)
+    if ends is None or ends.is_headless or ends.old_port.number == ends.key.number:
         return None
-    port = _port_in(change.after, key)
-    declared = declared_port(after.spec, old.source.value, port.protocol)
-    if declared is None:
+    number = ends.key.number
+    was = ends.old_port
+    meant = ends.moved_port or declared_port(ends.pods.spec, was.number, was.protocol)
+    is_operated = ends.pods.item.metadata.controller is not None
+    # An operator whose resource changes too may give its pods the new port.
+    if meant is None or (is_operated and change.may_make_services_in(ends.service.namespace)):
+        return None
+    clause = f"{ends.key.service} may stop reaching {_describe_pods(ends, change)}"
+    is_used = is_mentioned(number, ends.pods, change.after)
+    if is_used is None:
+        return unread_settings_doubt(ends.key.service, clause, ends.pods.name)
+    if is_used:
         return None
     return BrokenLink(
-        _repairs(key.service, port, declared),
+        (*_by_name(ends, meant), _by_number(ends, meant)),
         source=new.source,
-        target=declared.as_end(after.name),
+        target=meant.as_end(ends.pods.name),
         stayed_behind=new.source,
-        clause=f"{key.service} may stop reaching the pods of {after.name}",
-        cause=f"the change moves its targetPort from {old.source.value} to {new.source.value}, "
-        f"but the pods still have port {declared.number}",
+        clause=clause,
+        cause=f"the change makes it send to port {number}, "
+        f"but {ends.pods.name} declares port {meant.number}, and not {number}",
         is_certain=False,
     )
 
 
 def explain_old_pods(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
     """Explain a target that moves together with the declared port, away from the old pods."""
-    key = new.key
-    assert isinstance(key, _Key)
-    before = change.before.pod_source(key.pods)
-    after = change.after.pod_source(key.pods)
-    if not (old and before and after and isinstance(old.source.value, int)):
+    ends = _ends_of(new, change)
+    moved = ends and ends.moved_port
+    if ends is None or ends.is_headless or moved is None or moved.number != ends.key.number:
         return None
-    port = _port_in(change.after, key)
-    moved = moved_port(before.spec, after.spec, old.source.value, port.protocol)
-    if moved is None or moved.number != new.source.value:
+    workload = ends.pods.item
+    if not isinstance(workload, Workload) or workload.recreates or workload.runs_to_completion:
         return None
+    is_serving = any(pod.ready for pod in ends.old_pods.pods)
+    # Old pods that mention the new number listen on it already, so the change only corrects a note.
+    if not is_serving or is_mentioned(moved.number, ends.old_pods, change.before):
+        return None
+    service = ends.key.service
+    was = ends.old_port.number
+    if change.is_written_later(service, than=ends.pods.name):
+        which = "new"
+        cause = f"they have port {moved.number}, but it sends to {was} until a later command"
+    else:
+        which = "old"
+        cause = f"it sends to port {moved.number} at once, but they have port {was}"
+    in_two_steps = (
+        f"first give port {was} a name in {ends.pods.name} and roll that out, "
+        f"then set targetPort to that name in {service}, and move the port last"
+    )
     return BrokenLink(
-        _repairs(key.service, port, moved),
+        _by_name(ends, moved) or (Repair(action=in_two_steps),),
         source=new.source,
-        target=moved.as_end(after.name),
+        target=moved.as_end(ends.pods.name),
         stayed_behind=new.source,
-        clause=f"{key.service} may not reach the old pods of {after.name} during the rollout",
-        cause=f"it sends to port {moved.number} at once, "
-        f"but they have port {old.source.value} until they are replaced",
+        clause=f"{service} may not reach the {which} pods of {ends.pods.name} during the rollout",
+        cause=cause,
         is_certain=False,
     )

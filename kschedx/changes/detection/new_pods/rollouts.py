@@ -44,6 +44,7 @@ from kschedx.changes.verdicts.risk import (
 from kschedx.model.cluster.status.needs import NeedKind
 from kschedx.model.cluster.storage.attachments import single_node_volumes_of
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.rows.row import Label, Row
 
@@ -56,6 +57,8 @@ class WrittenRollout(Record):
 
     target: Target
     result: ChangeResult
+    before: Snapshot
+    """The cluster before any manifest is applied."""
     is_reordered: bool = False
     """Whether the rollout has room only because the manifests are applied in their order."""
 
@@ -83,7 +86,7 @@ class WrittenRollout(Record):
             headline,
             rollout_cause(result),
             rollout_rows(result),
-            outlook_of(result),
+            outlook_of(result, self.before),
             about=about,
             states_assumptions=True,
         )
@@ -222,7 +225,9 @@ def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterat
         reordered = None
         if result.worst_rollout.outcome.is_problem and not needs_manifest_order:
             reordered = _unstuck_in_manifest_order(applied, target, rollout)
-        yield WrittenRollout(target, reordered or result, is_reordered=reordered is not None)
+        yield WrittenRollout(
+            target, reordered or result, applied.before, is_reordered=reordered is not None
+        )
 
 
 def refused_rollout_risks(applied: SimulatedApply, obstacles: Iterable[Obstacle]) -> Iterator[Risk]:

@@ -66,10 +66,13 @@ class RolloutSummarizer(Record, dict=True):
             summary = Summary(self.run.reason, symptom="not all of its pods get a node")
         elif self.outcome.is_problem:
             summary = DeadlockCause(self.rollout, self.run, self.new_pod).summary()
-            sentences = [*self._describe_serving_pods(), *self._describe_rollback()]
             if self.new_pod:  # the other sentences would read as if the deadlock were certain
-                sentences = ["As the cluster is now, the rollout does not get stuck."]
-            summary = replace(summary, outlook=" ".join(sentences))
+                outlook = "As the cluster is now, the rollout does not get stuck."
+                summary = replace(summary, outlook=outlook)
+            else:
+                serving = " ".join(self._describe_serving_pods())
+                outlook = " ".join(self._describe_rollback())
+                summary = replace(summary, serving_pods_text=serving, outlook=outlook)
         elif self.outcome is RolloutOutcome.HELD:
             summary = self._explain_hold()
         else:

@@ -24,6 +24,14 @@ LIVE = "/live, port: 8080", "/live, port: 9090"
 TIER = "labels: {app: store, tier: front}", "labels: {app: store, tier: web}"
 BUDGET = "{matchLabels: {tier: front}}", "{matchLabels: {tier: web}}"
 PEER = "{app: store, tier: front}}}]", "{app: store}}}]"
+STORE = "kind: Deployment\nmetadata: {name: store"
+"""The start of the workload's manifest, for cases that change its kind or its name."""
+
+
+def in_spec(fields):
+    """Return the replacement that adds fields to the spec of Deployment store."""
+    selector = "  selector: {matchLabels: {app: store}}\n"
+    return selector, f"  {fields}\n{selector}"
 
 
 def variable(name, value):
@@ -40,6 +48,9 @@ def removed(kind, name):
     """Return the replacement that removes an object. `try` does not delete it, but `check` does."""
     start = f"kind: {kind}\nmetadata: {{name: {name},"
     return next(part for part in APP.split("---\n") if start in part), ""
+
+
+NO_AUTOSCALER = removed("HorizontalPodAutoscaler", "store")
 
 
 class Case:

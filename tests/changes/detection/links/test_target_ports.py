@@ -2,7 +2,21 @@
 
 import pytest
 
-from tests.changes.detection.links.app import BY_NAME, LIVE, PORT, READY, TARGET, Case
+from tests.changes.detection.links.app import (
+    BY_NAME,
+    LIVE,
+    NO_AUTOSCALER,
+    PORT,
+    READY,
+    TARGET,
+    Case,
+    assessment_of,
+    in_spec,
+    variable,
+)
+
+DEFAULT_TARGET = ("port: 80, targetPort: 8080", "port: 8080"), ("number: 80}", "number: 8080}")
+HEADLESS = "  selector: {app: store}", "  clusterIP: None\n  selector: {app: store}"
 
 CASES = {
     "the port moves without the Service": Case(
@@ -12,7 +26,7 @@ CASES = {
         PORT, TARGET, READY, LIVE, verdict="caution", says="the old pods of Deployment shop/store"
     ),
     "a slip in the target": Case(
-        ("targetPort: 8080", "targetPort: 8008"), verdict="caution", says="from 8080 to 8008"
+        ("targetPort: 8080", "targetPort: 8008"), verdict="caution", says="send to port 8008"
     ),
     "the port moves, and the target becomes its name": Case(PORT, BY_NAME, READY, LIVE),
     "the target becomes a name": Case(BY_NAME),
@@ -22,6 +36,46 @@ CASES = {
     "one more port": Case(
         ("containerPort: 8080}]", "containerPort: 8080}, {name: metrics, containerPort: 9102}]")
     ),
+    "a slip in a target that was a name": Case(
+        ("targetPort: http", "targetPort: 8008"), before=[BY_NAME], verdict="caution", says="8008"
+    ),
+    "the port moves, and its name too": Case(
+        ("name: http, containerPort: 8080", "name: web, containerPort: 9090"),
+        READY,
+        LIVE,
+        verdict="unsafe",
+        says="from 8080 to 9090",
+    ),
+    "the port moves, and the Service's port is renamed": Case(
+        PORT, READY, LIVE, ("name: web, port", "name: www, port"), verdict="unsafe", says="to 8080"
+    ),
+    "the port moves, and the target is the default": Case(
+        PORT, READY, LIVE, before=DEFAULT_TARGET, verdict="unsafe", says="sends to 8080"
+    ),
+    "the port of a headless Service moves": Case(
+        PORT, READY, LIVE, before=[HEADLESS], verdict="caution", says="still publishes 8080"
+    ),
+    "a variable keeps the old number": Case(PORT, READY, LIVE, variable("ADMIN", ":8080")),
+    "a variable names the new target": Case(TARGET, before=[variable("PROXY_PORT", "9090")]),
+    "a probe names the new target": Case(TARGET, before=[LIVE]),
+    "both move, and the old pods stop first": Case(
+        PORT,
+        TARGET,
+        READY,
+        LIVE,
+        before=[in_spec("strategy: {type: Recreate}"), NO_AUTOSCALER, in_spec("replicas: 1")],
+        verdict="caution",  # for the outage of its single pod
+    ),
+    "both move to where the old pods listen": Case(PORT, TARGET, before=[READY, LIVE]),
+    "the target was wrong already": Case(
+        ("targetPort: 8008", "targetPort: 8009"), before=[("targetPort: 8080", "targetPort: 8008")]
+    ),
+    "a new port has an undeclared target": Case(
+        ("targetPort: 8080}]", "targetPort: 8080}, {name: debug, port: 5005}]")
+    ),
+    "the app is switched off": Case(
+        PORT, READY, LIVE, before=[in_spec("replicas: 0"), NO_AUTOSCALER]
+    ),
     "a new image": Case(("store:1.0", "store:1.1")),
 }
 
@@ -29,3 +83,42 @@ CASES = {
 @pytest.mark.parametrize("name", CASES)
 def test_every_command_gives_the_verdict(name, tmp_path):
     CASES[name].verify(tmp_path)
+
+
+MOVE_PODS = (
+    "kubectl -n shop patch deploy store --type json -p '["
+    + ", ".join(
+        f'{{"op": "replace", "path": "/spec/template/spec/containers/0/{path}", "value": 9090}}'
+        for path in (
+            "ports/0/containerPort",
+            "readinessProbe/httpGet/port",
+            "livenessProbe/httpGet/port",
+        )
+    )
+    + "]'"
+)
+WAIT = "kubectl -n shop rollout status deploy/store"
+
+
+def send_to(target):
+    patch = f'{{"spec": {{"ports": [{{"port": 80, "targetPort": {target}}}]}}}}'
+    return f"kubectl -n shop patch service store -p '{patch}'"
+
+
+@pytest.mark.parametrize(
+    ("steps", "phrase"),
+    [
+        ([MOVE_PODS], "may stop reaching its pods"),
+        ([send_to(9090), MOVE_PODS], "may not reach the old pods"),
+        ([MOVE_PODS, WAIT, send_to(9090)], "may not reach the new pods"),
+        ([send_to('"http"'), MOVE_PODS], ""),
+        ([send_to('"http"'), MOVE_PODS, WAIT, send_to(9090)], ""),
+    ],
+    ids=["only the pods", "the Service first", "the Service last", "a name", "a name meanwhile"],
+)
+def test_the_order_of_a_script_counts(steps, phrase, tmp_path):
+    *command, _ = Case().commands(tmp_path)["try"]
+
+    risks = assessment_of(*command, " && ".join(steps))["risks"]
+
+    assert [phrase in risk["message"] for risk in risks] == [True] * bool(phrase)

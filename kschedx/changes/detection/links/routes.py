@@ -1,0 +1,315 @@
+"""The links from a route to a Service, and to a port of that Service.
+
+A route is an Ingress, or an HTTPRoute or GRPCRoute of the Gateway API. The API server accepts one
+whose backend does not exist, and its requests then get an error.
+"""
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from kschedx.base.similar import likely_intended_name
+from kschedx.base.words import inflect, join_few_names
+from kschedx.changes.deploy.accounting import without_api_group
+from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
+from kschedx.changes.detection.links.cluster import LinkedCluster
+from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
+from kschedx.changes.detection.links.service_ports import same_port_in
+from kschedx.changes.verdicts.origin import SuspectField
+from kschedx.changes.verdicts.repairs import FieldValue, Repair
+from kschedx.model.api.core import Service, ServicePort
+from kschedx.model.api.meta import Object
+from kschedx.model.api.routes import FieldPath, GatewayRoute, GRPCRoute, HTTPRoute, Ingress
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.field_path import Where
+
+_USE_ANNOTATION: Final = "use-annotation"
+"""The port name with which AWS's load balancer controller takes the backend from an annotation."""
+
+
+class _Backend(NamedTuple):
+    """One place at which a route names a Service and its port."""
+
+    service: ObjectName
+    port: int | str
+    name_path: FieldPath
+    port_path: FieldPath
+
+
+def _backends(route: Object | None) -> Iterator[_Backend]:
+    """Yield the Services to which a route sends requests."""
+    if isinstance(route, Ingress):
+        for path, backend in route.backends():
+            if (named := backend.service) and named.port.name != _USE_ANNOTATION:
+                service = ObjectName(Service.kind_name, route.namespace, named.name)
+                port_path = *path, "service", "port", "name" if named.port.name else "number"
+                port = named.port.name or named.port.number
+                yield _Backend(service, port, (*path, "service", "name"), port_path)
+    elif isinstance(route, GatewayRoute):
+        for path, ref in route.backends():
+            if ref.is_service and ref.weight:
+                service = ObjectName(Service.kind_name, ref.namespace or route.namespace, ref.name)
+                yield _Backend(service, ref.port, (*path, "name"), (*path, "port"))
+
+
+def _port_for(route: Object, wanted: int | str, service: Service) -> ServicePort | None:
+    """Return the port of a Service that a route means; None if the Service lacks it.
+
+    Upstream: ingress-nginx, internal/ingress/controller/controller.go serviceEndpoints, which also
+    accepts a targetPort.
+    """
+    ports = service.spec.ports
+    matching = [port for port in ports if wanted in (port.port, port.name)]
+    if isinstance(route, Ingress):
+        matching += (port for port in ports if port.target_port == wanted)
+    return matching[0] if matching else None
+
+
+def _end_at(route: Object, path: FieldPath, value: int | str) -> LinkEnd:
+    return LinkEnd(ObjectName.of(route), SuspectField(path), value)
+
+
+def _value_at(route: Object, path: FieldPath, value: object) -> FieldValue:
+    segments = tuple(f"[{part}]" if isinstance(part, int) else part for part in path)
+    return FieldValue(ObjectName.of(route), segments, value)
+
+
+class _Key(NamedTuple):
+    route: ObjectName
+    service: ObjectName
+    port: int | str = 0
+
+
+class Routes(NamedTuple):
+    """The links of some kinds of routes. Its methods are the parts of two rows of the table."""
+
+    kinds: tuple[type[Object], ...]
+
+    def may_lose_port(self, changed: ChangedObject) -> bool:
+        """Return whether a route gets a new backend, or a Service loses a number or a name."""
+        old = changed.old
+        new = changed.new
+        if isinstance(old, Service) and isinstance(new, Service):
+            return old.spec.type == "ExternalName" or bool(
+                self._known_as(old) - self._known_as(new)
+            )
+        return self._has_new_backend(changed)
+
+    def may_lose_service(self, changed: ChangedObject) -> bool:
+        """Return whether a route gets a new backend, or a Service is deleted."""
+        is_deleted_service = isinstance(changed.old, Service) and changed.new is None
+        return is_deleted_service or self._has_new_backend(changed)
+
+    def _known_as(self, service: Service) -> set[int | str]:
+        """Return the values by which such a route can name a port of a Service."""
+        ports = service.spec.ports
+        values: set[int | str] = {port.port for port in ports}
+        if Ingress in self.kinds:
+            values.update(port.name for port in ports if port.name)
+            values.update(port.target_port for port in ports if port.target_port)
+        return values
+
+    def _has_new_backend(self, changed: ChangedObject) -> bool:
+        if not isinstance(changed.new, self.kinds):
+            return False
+        old = {(backend.service, backend.port) for backend in _backends(changed.old)}
+        return any((backend.service, backend.port) not in old for backend in _backends(changed.new))
+
+    def _backends_in(
+        self, cluster: LinkedCluster, namespaces: Collection[str]
+    ) -> Iterator[tuple[Object, _Backend, Service | None]]:
+        """Yield the backends with an end in these namespaces, each with its route and Service."""
+        wanted = set(namespaces)
+        for kind in self.kinds:
+            for route in cluster.all(kind):
+                # Of equal links the last is kept, and the first is the one to point at.
+                for backend in reversed(list(_backends(route))):
+                    name = backend.service
+                    if route.namespace in wanted or name.namespace in wanted:
+                        yield route, backend, cluster.get(Service, name.namespace, name.name)
+
+    def find_port_links(
+        self, cluster: LinkedCluster, namespaces: Collection[str]
+    ) -> Iterator[Link]:
+        """Yield a link for each port of a Service that a route names."""
+        for route, backend, service in self._backends_in(cluster, namespaces):
+            if not (service and backend.port and _has_known_ports(service)):
+                state = LinkState.UNKNOWN
+            elif _port_for(route, backend.port, service):
+                state = LinkState.HOLDS
+            else:
+                state = LinkState.BROKEN
+            yield Link(
+                _Key(ObjectName.of(route), backend.service, backend.port),
+                _end_at(route, backend.port_path, backend.port),
+                LinkEnd(backend.service, SuspectField(("spec", "ports"))),
+                state,
+            )
+
+    def find_service_links(
+        self, cluster: LinkedCluster, namespaces: Collection[str]
+    ) -> Iterator[Link]:
+        """Yield a link for each Service that a route names.
+
+        In `check --no-cluster`, a link is broken if the manifests lack the Service.
+        """
+        for route, backend, service in self._backends_in(cluster, namespaces):
+            name = backend.service
+            if service:
+                state = LinkState.HOLDS
+            elif cluster.has_all(Service, name.namespace) or cluster.running.invented_node_count:
+                state = LinkState.BROKEN
+            else:
+                state = LinkState.UNKNOWN
+            source = _end_at(route, backend.name_path, name.name)
+            yield Link(_Key(ObjectName.of(route), name), source, LinkEnd(name), state)
+
+    def _route_in(self, cluster: LinkedCluster, name: ObjectName) -> Object | None:
+        kind = next(kind for kind in self.kinds if kind.kind_name == name.kind)
+        return cluster.get(kind, name.namespace, name.name)
+
+    def explain_port(self, old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
+        """Explain a route that names a port which its Service lacks."""
+        key = new.key
+        assert isinstance(key, _Key)
+        name = key.service
+        route = self._route_in(change.after, key.route)
+        service = change.after.get(Service, name.namespace, name.name)
+        assert route is not None
+        assert service is not None
+        may_be_updated = name not in change.written and change.may_make_services_in(name.namespace)
+        if may_be_updated or _is_switched_off(service, change.after):
+            return None
+
+        earlier = change.before.get(Service, name.namespace, name.name)
+        was = earlier and _port_for(route, key.port, earlier)
+        ports = service.spec.ports
+        if earlier and was:
+            meant = same_port_in(service, was, earlier)
+            cause = _describe_lost_port(key.port, was, meant)
+        else:
+            meant = ports[0] if len(ports) == 1 else self._port_before(key, service, change)
+            listed = join_few_names(list(dict.fromkeys(map(_describe_port, ports))))
+            cause = f"the Service has only {inflect(len(ports), 'port', 'ports')} {listed}"
+        backends = [
+            each for each in _backends(route) if (each.service, each.port) == (name, key.port)
+        ]
+        in_service = ("spec", "ports", Where(("port",), str(meant.port)), "port") if meant else None
+        return BrokenLink(
+            (_port_repair(route, backends, meant),) if meant else (),
+            source=new.source,
+            target=LinkEnd(name, SuspectField(in_service), meant.port)
+            if in_service and meant
+            else new.target,
+            stayed_behind=new.source,
+            clause=f"{without_api_group(key.route)} would send to port {key.port} of {name}, "
+            "which does not exist",
+            cause=cause,
+        )
+
+    def _port_before(self, key: _Key, service: Service, change: LinkedChange) -> ServicePort | None:
+        """Return the only port of the Service that the route named before the change, or None."""
+        route = self._route_in(change.before, key.route)
+        named = (backend.port for backend in _backends(route) if backend.service == key.service)
+        ports = {_port_for(route, port, service) for port in named if route}
+        return ports.pop() if len(ports) == 1 else None
+
+    def explain_service(
+        self, old: Link | None, new: Link, change: LinkedChange
+    ) -> BrokenLink | None:
+        """Explain a route that names a Service which is gone, or which never existed."""
+        key = new.key
+        assert isinstance(key, _Key)
+        name = key.service
+        route = self._route_in(change.after, key.route)
+        assert route is not None
+        if change.may_make_services_in(name.namespace):
+            return None
+        services = change.after.objects(Service, name.namespace)
+        if deleted := change.before.get(Service, name.namespace, name.name):
+            # A controller makes its own Service again.
+            if deleted.metadata.controller or _is_switched_off(deleted, change.before):
+                return None
+            cause = "the change deletes that Service"
+            meant = _successor_of(deleted, services, change)
+        else:
+            replaced = self._replaced_services(key, route, change)
+            meant = likely_intended_name(name.name, [service.name for service in services])
+            # Without a cluster, other manifests may have the Service, unless it looks like a slip.
+            if not (change.after.has_all(Service, name.namespace) or meant in replaced):
+                return None
+            cause = f"the most similar Service is {meant}" if meant else ""
+        paths = (backend.name_path for backend in _backends(route) if backend.service == name)
+        return BrokenLink(
+            (Repair(tuple(_value_at(route, path, meant) for path in paths)),) if meant else (),
+            source=new.source,
+            target=new.target,
+            stayed_behind=new.source,
+            clause=f"{without_api_group(key.route)} would send to {name}, which does not exist",
+            cause=cause,
+        )
+
+    def _replaced_services(self, key: _Key, route: Object, change: LinkedChange) -> set[str]:
+        """Return the names of the Services that a route no longer names after the change."""
+        old = {backend.service for backend in _backends(self._route_in(change.before, key.route))}
+        return {name.name for name in old - {backend.service for backend in _backends(route)}}
+
+
+INGRESSES: Final = Routes((Ingress,))
+GATEWAY_ROUTES: Final = Routes((HTTPRoute, GRPCRoute))
+
+
+def _has_known_ports(service: Service) -> bool:
+    """Return whether a Service's list of ports says which ports a route can use.
+
+    An ExternalName takes any port. An older snapshot lacks the list, and a port is 0 if a variable
+    stands in its place.
+    """
+    ports = service.spec.ports
+    return service.spec.type != "ExternalName" and bool(ports) and all(port.port for port in ports)
+
+
+def _is_switched_off(service: Service, cluster: LinkedCluster) -> bool:
+    """Return whether a Service selects workloads, and all of them are scaled to zero."""
+    selector = service.spec.selector
+    selected = cluster.selected_by(service.namespace, selector) if selector else ()
+    return bool(selected) and all(pods.is_switched_off for pods in selected)
+
+
+def _successor_of(deleted: Service, services: Sequence[Service], change: LinkedChange) -> str:
+    """Return the name of the only new Service with the selector of a deleted one; else ""."""
+    names = [
+        service.name
+        for service in services
+        if service.spec.selector == deleted.spec.selector
+        and change.before.get(Service, service.namespace, service.name) is None
+    ]
+    return names[0] if len(names) == 1 else ""
+
+
+def _describe_port(port: ServicePort) -> str:
+    return f"{port.port} ({port.name})" if port.name else str(port.port)
+
+
+def _describe_lost_port(named: int | str, was: ServicePort, now: ServicePort | None) -> str:
+    """Return a clause on what a change does to the port `was`, which a route knows as `named`."""
+    if now is None:
+        return "the change removes that port"
+    if named == was.name:
+        return f"the change renames it to {now.name}" if now.name else "the change removes its name"
+    if named == was.port:
+        return f"the change moves it to {now.port}"
+    return f"that was the targetPort of its port {now.port}, and the change moves it"
+
+
+def _port_repair(route: Object, backends: Sequence[_Backend], port: ServicePort) -> Repair:
+    """Return the repair that makes these backends name a port, in the form that they have."""
+    values = []
+    for backend in backends:
+        if not isinstance(backend.port, str):
+            values.append(_value_at(route, backend.port_path, port.port))
+        elif port.name:
+            values.append(_value_at(route, backend.port_path, port.name))
+        else:
+            values.append(_value_at(route, (*backend.port_path[:-1], "number"), port.port))
+            values.append(_value_at(route, backend.port_path, None))
+    return Repair(tuple(values))

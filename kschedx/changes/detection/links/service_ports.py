@@ -1,0 +1,94 @@
+"""The ports of a Service before and after a change, and whether they lead to the old pods.
+
+A Service changes at once, and its pods only one by one. So if a rollout stops, the old pods may be
+Ready and still get no request.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kschedx.changes.detection.links.pod_ports import declared_port
+from kschedx.model.api.core import Service, ServicePort
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.admission.webhooks import selects
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.snapshot import Snapshot
+
+
+def has_endpoints(service: Service) -> bool:
+    """Return whether Kubernetes keeps the endpoints of a Service up to date."""
+    return bool(service.spec.selector) and service.spec.type != "ExternalName"
+
+
+def target_of(port: ServicePort) -> int | str:
+    """Return the targetPort, which defaults to the port itself."""
+    return port.target_port or port.port
+
+
+def same_port_in(other: Service, port: ServicePort, service: Service) -> ServicePort | None:
+    """Return what a port of `service` is in its `other` version; None if that lacks the port."""
+    protocol = port.protocol or "TCP"
+    ports = [each for each in other.spec.ports if (each.protocol or "TCP") == protocol]
+    same = [each for each in ports if each.name == port.name]
+    same += (each for each in ports if each.port == port.port)
+    if same:
+        return same[0]
+    # Name and number both differ, so only a port that has no counterpart itself can be meant.
+    names = {each.name for each in service.spec.ports}
+    numbers = {each.port for each in service.spec.ports}
+    unmatched = [each for each in ports if each.name not in names and each.port not in numbers]
+    if len(unmatched) == 1 and len(other.spec.ports) == len(service.spec.ports):
+        return unmatched[0]
+    return next((each for each in unmatched if target_of(each) == target_of(port)), None)
+
+
+class OldPodTraffic(NamedTuple):
+    """What one Service does with the pods that it selected before a change."""
+
+    service: ObjectName
+    has_left: bool
+    lost_port: int = 0
+    """The port of the pods to which it no longer sends; 0 if it leaves the pods altogether."""
+
+
+def traffic_to(pod: Pod, before: Snapshot, after: Snapshot) -> Iterator[OldPodTraffic]:
+    """Yield, for each Service that selects a pod before a change, whether it still reaches it."""
+    for key, old in sorted(before.in_namespace(Service, pod.namespace).items()):
+        if not (has_endpoints(old) and selects(old, pod)):
+            continue
+        new = after.get(Service, key)
+        if new is None or not (has_endpoints(new) and selects(new, pod)):
+            yield OldPodTraffic(ObjectName.of(old), has_left=True)
+        else:
+            lost_port = _lost_port(old, new, pod)
+            yield OldPodTraffic(ObjectName.of(old), bool(lost_port), lost_port)
+
+
+def _lost_port(old: Service, new: Service, pod: Pod) -> int:
+    """Return a port of the pod from which the Service moves to one that the pod lacks; else 0."""
+    for port in old.spec.ports:
+        successor = same_port_in(new, port, old)
+        number = _number_in(pod, port)
+        if successor is None or not number or _number_in(pod, successor) == number:
+            continue
+        if declared_port(pod.spec, target_of(successor), port.protocol) is None:
+            return number
+    return 0
+
+
+def _number_in(pod: Pod, port: ServicePort) -> int:
+    """Return the pod's port to which a Service's port leads; 0 if the pod lacks that name."""
+    target = target_of(port)
+    if isinstance(target, int):
+        return target
+    declared = declared_port(pod.spec, target, port.protocol)
+    return declared.number if declared else 0
+
+
+def describe_lost_traffic(traffic: Sequence[OldPodTraffic], pods: str) -> str:
+    """Return a clause on a Service that leaves the `pods`, such as "them"; empty if none does."""
+    left = next((each for each in traffic if each.has_left), None)
+    if left is None:
+        return ""
+    port = f" on port {left.lost_port}" if left.lost_port else ""
+    return f"{left.service} no longer reaches {pods}{port}"
