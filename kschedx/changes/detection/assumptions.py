@@ -5,13 +5,14 @@ row such as "Assumes that image web:2 exists and starts". It also says what happ
 never become Ready, which follows from the workload's update strategy.
 """
 
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Iterable, Mapping
+from typing import Final, cast
 
 from kschedx.base.words import format_count, inflect
 from kschedx.changes.deploy.accounting import FieldTreatments, without_api_group
 from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.verdicts.assumption import STAYS_DOWN, Assumption
+from kschedx.model.api.core import Service
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
@@ -22,9 +23,9 @@ from kschedx.model.cluster.workloads.ownership import pods_of, templates_of
 from kschedx.model.cluster.workloads.rollbacks import returns_to_running_revision
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.merging.differences import FieldChange
-from kschedx.replay.apiserver.write import Stored, Write
+from kschedx.replay.apiserver.write import Refused, Stored, Write
 
 _ABOVE_POD_FIELDS: Final = frozenset(
     {"spec", "template", "jobTemplate", "containers", "initContainers", "resources"}
@@ -33,6 +34,8 @@ _ABOVE_POD_FIELDS: Final = frozenset(
 
 Versions = tuple[Object | None, Object]
 """A workload or a pod before and after a change. The first is None if the object is new."""
+ChangedServices = Mapping[str, Service | None]
+"""The Services that a change updates, by key, and None for those that it deletes."""
 
 
 def assumptions_of(
@@ -44,7 +47,11 @@ def assumptions_of(
     """
     fields: dict[ObjectName, dict[str, None]] = {}  # each value is an ordered set of field names
     versions = {ObjectName.of(new): (old, new) for old, new in written}
+    services: dict[str, Service | None] = {}
     for write in writes:
+        old = write.before.typed_object
+        if isinstance(old, Service) and write.changes_spec and not isinstance(write, Refused):
+            services[key_of(old)] = cast("Service | None", write.after.typed_object)
         if not isinstance(write, Stored):
             continue
         assumed = FieldTreatments(write, before).changes_with_treatment(Treatment.ASSUMED)
@@ -59,7 +66,7 @@ def assumptions_of(
     assumptions = []
     for name in dict.fromkeys((*versions, *fields)):
         assumption = _assumption_about(
-            name, tuple(fields.get(name, ())), versions.get(name), before
+            name, tuple(fields.get(name, ())), versions.get(name), before, services
         )
         if assumption.images or assumption.fields:
             assumptions.append(assumption)
@@ -90,7 +97,11 @@ def _field_name(change: FieldChange) -> str:
 
 
 def _assumption_about(
-    name: ObjectName, fields: tuple[str, ...], versions: Versions | None, before: Snapshot
+    name: ObjectName,
+    fields: tuple[str, ...],
+    versions: Versions | None,
+    before: Snapshot,
+    services: ChangedServices,
 ) -> Assumption:
     """Return what is assumed about one object. `versions` is None if the object has no pods."""
     if versions is None:
@@ -102,7 +113,7 @@ def _assumption_about(
     # Images are named apart, and a new workload has no changed fields.
     fields = tuple(field for field in fields if field != "image") if old else ()
     rolls_out = old is not None and templates_of(old) != templates_of(new)
-    if_not = _describe_failed_rollout(old, new, before) if old and rolls_out else ""
+    if_not = _describe_failed_rollout(old, new, before, services) if old and rolls_out else ""
     return Assumption(name, fields, new_images, if_not, has_pods=True)
 
 
@@ -113,7 +124,9 @@ def _images_of(item: Object | None) -> list[str]:
     return list(dict.fromkeys(container.image for container in containers if container.image))
 
 
-def _describe_failed_rollout(old: Object, new: Object, before: Snapshot) -> str:
+def _describe_failed_rollout(
+    old: Object, new: Object, before: Snapshot, services: ChangedServices
+) -> str:
     """Return a sentence on what happens to a rollout whose new pods never become Ready.
 
     The result is empty if no Ready pod would be replaced, or if the kind's strategy is not
@@ -132,10 +145,12 @@ def _describe_failed_rollout(old: Object, new: Object, before: Snapshot) -> str:
     kept = count_surviving_old_pods(new, ready, wanted)
     if not kept:
         return STAYS_DOWN
-    serving = (
-        f"the rollout stops, and {format_count(kept, 'pod')} "
-        f"{inflect(kept, 'keeps', 'keep')} serving"
-    )
+    traffic = f"{format_count(kept, 'pod')} {inflect(kept, 'keeps', 'keep')} serving"
+    if services:
+        from kschedx.changes.detection.links.service_ports import describe_lost_traffic
+
+        traffic = describe_lost_traffic(pods_of(before, old), before, services) or traffic
+    serving = f"the rollout stops, and {traffic}"
     settings = start_settings_of(new, before)
     if settings is None:  # it is unknown whether the pods have a readiness probe
         return f"If a new pod never becomes Ready, {serving}"

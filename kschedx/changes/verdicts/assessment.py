@@ -264,7 +264,10 @@ class Assessment(Record):
                 label = row.label if row.label is Label.CHECK else Label.UNSURE
                 yield replace(row, label=label, is_detail=row.is_detail or position > 0)
         if self.verdict not in _STOPPING_VERDICTS:
-            yield from assumption_rows(self.assumptions)
+            # That the ends of a broken link work as written is just what the verdict denies.
+            is_denied = bool(self.risks) and self.risks[0].code is RiskCode.BROKEN_LINK
+            for row in assumption_rows(self.assumptions):
+                yield row.as_detail() if is_denied else row
 
     def check_rows(self) -> list[Row]:
         """Return only the Check rows, which tell the user how to settle the doubts.

@@ -10,7 +10,8 @@ Upstream: pkg/kubelet/prober/worker.go doProbe (v1.35.4).
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from kschedx.base.words import as_sentence_keeping_names, inflect, join_names
+from kschedx.base.words import format_count, inflect, join_names
+from kschedx.changes.detection.assumptions import count_surviving_old_pods
 from kschedx.changes.detection.links.change import LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster, PodSource
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
@@ -28,10 +29,11 @@ from kschedx.changes.detection.links.pod_ports import (
     moved_port,
 )
 from kschedx.changes.detection.links.service_ports import (
+    changed_services,
     describe_lost_traffic,
     has_endpoints,
+    services_of,
     target_of,
-    traffic_to,
 )
 from kschedx.changes.detection.links.target_ports import target_values
 from kschedx.changes.detection.suspects import in_pod
@@ -149,16 +151,21 @@ def _rollout_of(pods: PodSource) -> Rollable | None:
 
 def _describe_stop(workload: Rollable, pods: PodSource, change: LinkedChange) -> str:
     """Return a sentence on the rollout that stops, and on whether its old pods get traffic."""
-    stop = "the rollout would then stop"
     ready = [pod for pod in pods.pods if pod.ready]
-    highest_ordinal = workload.first_ordinal + workload.replicas - 1
-    if not ready or workload.ready_pods_kept(len(ready) - 1, highest_ordinal) <= 0:
-        return as_sentence_keeping_names(f"{stop}, with no Ready pod left")
-    traffic = list(traffic_to(ready[0], change.before.snapshot, change.after.snapshot))
-    if lost := describe_lost_traffic(traffic, "the old pods"):
-        return as_sentence_keeping_names(f"{stop}, and {lost}")
-    state = "still get traffic" if traffic else "keep running"
-    return as_sentence_keeping_names(f"{stop}, and the remaining old pods {state}")
+    wanted = len(ready) if workload.one_per_node else workload.replicas
+    kept = count_surviving_old_pods(workload, len(ready), wanted)
+    before = change.before.snapshot
+    if not kept:
+        state = "no Ready pod would be left"
+    elif lost := describe_lost_traffic(
+        ready, before, changed_services(before, change.after.snapshot)
+    ):
+        state = lost
+    elif services_of(ready[0], before):
+        state = f"{format_count(kept, 'old pod')} would still get traffic"
+    else:
+        state = f"{format_count(kept, 'old pod')} would keep running"
+    return f"The rollout would then stop, and {state}."
 
 
 def _repairs(

@@ -4,15 +4,14 @@ A Service changes at once, and its pods only one by one. So if a rollout stops, 
 Ready and still get no request.
 """
 
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Mapping, Sequence
 
 from kschedx.changes.detection.links.pod_ports import declared_port
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.admission.webhooks import selects
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
 def has_endpoints(service: Service) -> bool:
@@ -42,26 +41,33 @@ def same_port_in(other: Service, port: ServicePort, service: Service) -> Service
     return next((each for each in unmatched if target_of(each) == target_of(port)), None)
 
 
-class OldPodTraffic(NamedTuple):
-    """What one Service does with the pods that it selected before a change."""
-
-    service: ObjectName
-    has_left: bool
-    lost_port: int = 0
-    """The port of the pods to which it no longer sends; 0 if it leaves the pods altogether."""
+def services_of(pod: Pod, cluster: Snapshot) -> list[Service]:
+    """Return the Services that select a pod."""
+    services = cluster.in_namespace(Service, pod.namespace)
+    ordered = (services[key] for key in sorted(services))
+    return [service for service in ordered if has_endpoints(service) and selects(service, pod)]
 
 
-def traffic_to(pod: Pod, before: Snapshot, after: Snapshot) -> Iterator[OldPodTraffic]:
-    """Yield, for each Service that selects a pod before a change, whether it still reaches it."""
-    for key, old in sorted(before.in_namespace(Service, pod.namespace).items()):
-        if not (has_endpoints(old) and selects(old, pod)):
-            continue
-        new = after.get(Service, key)
+def changed_services(before: Snapshot, after: Snapshot) -> dict[str, Service | None]:
+    """Return the Services that differ in `after` by key, with None for those that are deleted."""
+    return {key: after.get(Service, key) for key in before.changed_keys(Service, after)}
+
+
+def describe_lost_traffic(
+    old_pods: Sequence[Pod], before: Snapshot, changed: Mapping[str, Service | None]
+) -> str:
+    """Return a clause on a Service that moves away from a workload's pods; empty if none does."""
+    pod = next((pod for pod in old_pods if pod.ready), None)
+    if pod is None:
+        return ""
+    for old in services_of(pod, before):
+        new = changed.get(key_of(old), old)
+        clause = f"{ObjectName.of(old)} no longer reaches the old pods"
         if new is None or not (has_endpoints(new) and selects(new, pod)):
-            yield OldPodTraffic(ObjectName.of(old), has_left=True)
-        else:
-            lost_port = _lost_port(old, new, pod)
-            yield OldPodTraffic(ObjectName.of(old), bool(lost_port), lost_port)
+            return clause
+        if lost_port := _lost_port(old, new, pod):
+            return f"{clause} on port {lost_port}"
+    return ""
 
 
 def _lost_port(old: Service, new: Service, pod: Pod) -> int:
@@ -83,12 +89,3 @@ def _number_in(pod: Pod, port: ServicePort) -> int:
         return target
     declared = declared_port(pod.spec, target, port.protocol)
     return declared.number if declared else 0
-
-
-def describe_lost_traffic(traffic: Sequence[OldPodTraffic], pods: str) -> str:
-    """Return a clause on a Service that leaves the `pods`, such as "them"; empty if none does."""
-    left = next((each for each in traffic if each.has_left), None)
-    if left is None:
-        return ""
-    port = f" on port {left.lost_port}" if left.lost_port else ""
-    return f"{left.service} no longer reaches {pods}{port}"

@@ -248,6 +248,8 @@ def explain_old_pods(old: Link | None, new: Link, change: LinkedChange) -> Broke
         return None
     service = ends.key.service
     was = ends.old_port.number
+    if _names_port_meanwhile(ends, change):
+        return None
     if change.is_written_later(service, than=ends.pods.name):
         which = "new"
         cause = f"they have port {moved.number}, but it sends to {was} until a later command"
@@ -266,4 +268,16 @@ def explain_old_pods(old: Link | None, new: Link, change: LinkedChange) -> Broke
         clause=f"{service} may not reach the {which} pods of {ends.pods.name} during the rollout",
         cause=cause,
         is_certain=False,
+    )
+
+
+def _names_port_meanwhile(ends: _Ends, change: LinkedChange) -> bool:
+    """Return whether an earlier step of a script makes the Service send to the port's name."""
+    writes = (write for write in change.result.writes if write.name == ends.key.service)
+    versions = (write.after.typed_object for write in writes)
+    return any(
+        target_of(port) == ends.old_port.name
+        for service in versions
+        if isinstance(service, Service)
+        for port in service.spec.ports
     )

@@ -12,6 +12,7 @@ from tests.changes.detection.links.app import (
     TARGET,
     Case,
     added,
+    assessment_of,
     in_spec,
     removed,
     variable,
@@ -98,12 +99,12 @@ LEFT = "Service shop/store no longer reaches the old pods on port 8080."
 OUTLOOKS = {
     "the Service stays with the old pods": (
         Case(PORT, BY_NAME, LIVE),
-        "The rollout would then stop, and the remaining old pods still get traffic.",
+        "The rollout would then stop, and 3 old pods would still get traffic.",
     ),
     "the Service moves": (Case(PORT, TARGET, LIVE), f"The rollout would then stop, and {LEFT}"),
     "the old pods stop first": (
         Case(PORT, BY_NAME, LIVE, before=[in_spec("strategy: {type: Recreate}")]),
-        "The rollout would then stop, with no Ready pod left.",
+        "The rollout would then stop, and no Ready pod would be left.",
     ),
     "a liveness probe": (Case(PORT, BY_NAME, READY), "stop container main each time it starts."),
     "no room, and the Service moves": (Case(PORT, TARGET, READY, LIVE, TOO_LARGE), LEFT),
@@ -123,3 +124,11 @@ def test_the_answer_says_what_follows(name, command, tmp_path):
     screen = " ".join(answer.out.split())
     assert sentence in screen
     assert ("keep serving" in screen) == ("keep serving" in sentence)
+
+
+def test_no_assumption_promises_old_pods_that_the_service_has_left(tmp_path):
+    command = Case(PORT, TARGET, READY, LIVE).commands(tmp_path)["try"]
+
+    (workload, *_) = assessment_of(*command)["assumptions"]
+
+    assert f"{workload['ifNot']}." == f"If not, the rollout stops, and {LEFT}"

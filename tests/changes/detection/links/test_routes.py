@@ -72,7 +72,6 @@ CASES = {
         ingress_port("number: 443"),
         before=[("  selector: {app: store}", "  type: ExternalName\n  externalName: example.com")],
     ),
-    "the app is switched off": Case(SERVICE_PORT, before=[in_spec("replicas: 0"), NO_AUTOSCALER]),
     "a chart may make the Service": Case(SLIP, CHART, verdict="not-checked"),
 }
 
@@ -114,3 +113,9 @@ def test_without_an_earlier_state_only_what_is_certain_counts(replacements, coun
 
     assert len(links_in(alone)) == count
     assert len(list(links_broken_in(LinkedCluster.of(cluster)))) == count
+
+
+def test_an_app_that_is_switched_off_is_left_alone(tmp_path):
+    case = Case(SERVICE_PORT, before=[in_spec("replicas: 0"), NO_AUTOSCALER])
+
+    case.verify(tmp_path, only=("try", "check"))
