@@ -11,6 +11,7 @@ from typing import Any, Final
 import yaml
 
 from kschedx.advice.edits.edit import Step
+from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.fix import Fix
 from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.errors import KschedxError
@@ -75,23 +76,26 @@ def render_kustomization(fix: Fix) -> str:
 def _kustomize_patches(step: Step) -> list[dict[str, Any]]:
     """Return the step as items of a kustomization's `patches`.
 
-    The list is empty unless the step patches a workload or an operator's custom resource.
+    The list is empty unless the step patches a workload or an operator's custom resource, or
+    corrects the user's change.
     """
     change: tuple[Operation, ...] | Mapping[str, Any]
+    is_for_workload = step.target is not None and step.target.kind in WORKLOADS_BY_NAME
+    is_correction = isinstance(step.edit, CorrectChange)
     if (patch := step.resource_patch) is not None:
         group = patch.group
         kind = patch.kind
         name = patch.name
         namespace = patch.namespace
         change = patch.change
-    elif step.patch and step.target is not None and step.target.kind in WORKLOADS_BY_NAME:
+    elif step.patch and step.target is not None and (is_for_workload or is_correction):
         kind, _, group = step.target.kind.partition(".")
         name = step.target.name
         namespace = step.target.namespace
         change = step.patch
         # For some kinds, the fields of updateStrategy depend on the API version. `resource` is then
         # like "clonesets.v1alpha1.apps.kruise.io", and the patch must fail on any other version.
-        resource = WORKLOADS_BY_NAME[step.target.kind].strategy_resource
+        resource = WORKLOADS_BY_NAME[step.target.kind].strategy_resource if is_for_workload else ""
         paths = (operation["path"] for operation in step.patch)
         if resource and any(path.startswith("/spec/updateStrategy") for path in paths):
             _, version, api_group = resource.split(".", 2)

@@ -50,7 +50,7 @@ def _row_lines(fix: Fix) -> Iterator[str]:
     for label, rows_with_label in groupby(rows, key=lambda row: row.label):
         prefix = f"  {label:<{label_width}}  "
         for row in rows_with_label:
-            diff_lines = row.lines if label is Label.IN_GIT else ()
-            for line in (*wrap(row.text, _COMMENT_WIDTH - len(prefix)), *diff_lines):
+            to_write = row.lines if label in (Label.IN_GIT, Label.VALUES) else ()
+            for line in (*wrap(row.text, _COMMENT_WIDTH - len(prefix)), *to_write):
                 yield prefix + line
                 prefix = " " * len(prefix)  # only the first line shows the label
