@@ -62,6 +62,13 @@ def test_fix_1_works_as_printed(script, arguments):
 
 
 @needs_programs
+def test_the_script_of_a_fix_shows_its_argument():
+    script = tried("helm install web app -f typo.yaml", "--fix", "1")
+
+    assert "--set nodeSelector.pool=general" in script
+
+
+@needs_programs
 def test_a_lower_request_is_given_as_a_value():
     screen = tried("helm install web app --set resources.requests.memory=9Ti", "--details")
 

@@ -2,5 +2,6 @@
 
 Begin with `search.py`. It splits the change into parts (`change_parts.py`), finds the parts to
 blame for a risk (`blame.py`), and tests other values for them. `refused_fields.py` and
-`workarounds.py` handle changes that the API server refuses.
+`workarounds.py` handle changes that the API server refuses. `repairs.py` tests the values that a
+detector has proposed.
 """

@@ -1,0 +1,159 @@
+"""How the fix of a broken link is worded and delivered. `test_fix_law.py` tests that it works."""
+
+import json
+
+import pytest
+import yaml
+
+from tests.changes.detection.links.app import LIVE, PORT, READY, TARGET, Case
+from tests.input.repository.trees import commit, git, needs_programs, write
+from tests.questions import ask
+
+MOVED = PORT, READY, LIVE
+UNNAMED = "{name: http, containerPort", "{containerPort"
+SERVICE = "kind: Service\nmetadata: {name: store,"
+PATCH = "kubectl patch service/store -n shop"
+
+
+def fixes_of(case, folder, only=None, command="try"):
+    """Return the fixes for a case. With `only`, the manifests have just that kind of object."""
+    line = case.commands(folder)[command]
+    if only:
+        kept = (each for each in yaml.safe_load_all(case.new) if each["kind"] == only)
+        (folder / "new.yaml").write_text(yaml.safe_dump_all(kept))
+    report = json.loads(ask(line[0], "-o", "json", *line[1:]).out)
+    return (report if command == "try" else report["findings"][0])["fixes"]
+
+
+def shown(fix, label):
+    return [row["text"] for row in fix["rows"] if row["label"] == label]
+
+
+def test_the_service_follows_by_name_and_taking_back_comes_later(tmp_path):
+    follow, take_back = fixes_of(Case(*MOVED), tmp_path)
+
+    assert follow["action"] == (
+        "Set targetPort to http, the name of that port, in Service shop/store"
+    )
+    assert not any(step["command"] for step in follow["steps"])
+    # The probes go back with the port.
+    assert take_back["action"].startswith("Write 8080 instead of 9090 in 3 fields")
+    assert shown(take_back, "Unsure") == ["whether the app still listens on the old port"]
+
+
+def test_a_slip_gets_its_earlier_value_and_no_other_fix(tmp_path):
+    (fix,) = fixes_of(Case(("targetPort: 8080", "targetPort: 8008")), tmp_path)
+
+    assert fix["action"] == "Set targetPort back to 8080 in Service shop/store"
+
+
+@pytest.mark.parametrize("command", ["try", "check"])
+def test_a_service_outside_the_change_is_patched_first(command, tmp_path):
+    fix, _ = fixes_of(Case(*MOVED), tmp_path, "Deployment", command)
+
+    (step,) = fix["steps"]
+    assert fix["action"].startswith("First set targetPort to http")
+    assert step["command"].startswith(PATCH)
+    assert "the change is then OK" in fix["result"]
+
+
+@pytest.mark.parametrize("command", ["try", "check"])
+def test_a_port_without_a_name_is_followed_afterwards_and_the_harm_is_named(command, tmp_path):
+    fix = fixes_of(Case(*MOVED, before=[UNNAMED]), tmp_path, "Deployment", command)[0]
+
+    wait, patch = fix["steps"]
+    assert fix["action"] == "Set targetPort to 9090 in Service shop/store right after the change"
+    assert (wait["wait"], patch["command"].startswith(PATCH)) == (
+        "until you have made your change",
+        True,
+    )
+    assert "OK" not in fix["result"]
+    assert any("may not reach the old pods" in text for text in shown(fix, "Harm"))
+
+
+@pytest.mark.parametrize(
+    ("metadata", "place", "has_command"),
+    [
+        (
+            "labels: {app.kubernetes.io/managed-by: Helm}, "
+            "annotations: {meta.helm.sh/release-name: edge}",
+            "Helm release edge",
+            True,
+        ),
+        ("labels: {kustomize.toolkit.fluxcd.io/name: edge}", "edge", False),
+        (
+            "ownerReferences: [{apiVersion: example.com/v1, kind: Shop, name: edge, uid: u}]",
+            "custom resource Shop edge",
+            False,
+        ),
+    ],
+)
+def test_the_patch_respects_who_owns_the_service(metadata, place, has_command, tmp_path):
+    case = Case(*MOVED, before=[(SERVICE, f"{SERVICE} {metadata},")])
+
+    fix = fixes_of(case, tmp_path, "Deployment")[0]
+
+    assert place in shown(fix, "In git")[0]
+    assert bool(fix["steps"][0]["command"]) == has_command
+
+
+def test_the_fix_is_also_a_patch_for_a_kustomization(tmp_path):
+    verb, *line = Case(PORT, TARGET, READY, LIVE).commands(tmp_path)["try"]
+
+    (kustomization,) = yaml.safe_load_all(ask(verb, "--fix", "1", "-o", "yaml", *line).out)
+
+    (patch,) = kustomization["patches"]
+    assert patch["target"] == {"kind": "Service", "name": "store", "namespace": "shop"}
+    assert json.loads(patch["patch"]) == [
+        {"op": "add", "path": "/spec/ports/0/targetPort", "value": "http"}
+    ]
+
+
+def chart_of(case):
+    """Return the files of a chart of the app, whose values have the two ends of the link."""
+    template = case.base.replace("targetPort: 8080", "targetPort: {{ .Values.target }}")
+    return {
+        "store/Chart.yaml": "apiVersion: v2\nname: store\nversion: 1.0.0\n",
+        "store/values.yaml": "port: 8080\ntarget: 8080\n",
+        "store/templates/app.yaml": template.replace("8080", "{{ .Values.port }}"),
+    }
+
+
+OVERLAY = "resources: [../base]\n"
+MOVING_PATCH = """\
+patches:
+- target: {kind: Deployment, name: store}
+  patch: |-
+    - {op: replace, path: /spec/template/spec/containers/0/ports/0/containerPort, value: 9090}
+"""
+OVERLAYS = {
+    "base/app.yaml": Case().base,
+    "base/kustomization.yaml": "resources: [app.yaml]\n",
+    "prod/kustomization.yaml": OVERLAY,
+    "trial/kustomization.yaml": OVERLAY,
+}
+
+
+@needs_programs
+@pytest.mark.parametrize(
+    ("files", "file", "text"),
+    [
+        (chart_of(Case()), "store/values.yaml", "port: 9090\ntarget: 8080\n"),
+        (OVERLAYS, "prod/kustomization.yaml", OVERLAY + MOVING_PATCH),
+    ],
+    ids=["Helm", "kustomize"],
+)
+def test_the_patch_of_check_goes_into_the_values_or_the_overlay(
+    files, file, text, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    commit(files)
+    write({file: text})
+    command = "check", ".", "--no-config", "--no-cluster", "--base-ref", "HEAD"
+
+    before = ask(*command, "--diff")
+    git("apply", text=before.out)
+
+    assert f"In git  change {file}:" in before.err
+    assert before.out.count("diff --git") == 1
+    assert "broken-link" not in ask(*command).out
