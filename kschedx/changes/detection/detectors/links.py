@@ -35,8 +35,10 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     # Imported here, because a drain or a failure writes no object.
     from kschedx.changes.detection.links.change import LinkedChange
     from kschedx.changes.detection.links.resolver import links_broken_by
+    from kschedx.changes.detection.links.unchecked import doubts_about_traffic
 
     linked = LinkedChange.of(change)
+    yield from doubts_about_traffic(linked)
     for kind, link, explanation in links_broken_by(linked):
         if isinstance(explanation, Risk | Doubt):
             yield explanation

@@ -14,10 +14,12 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.pod_links import PodLinks
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
+from kschedx.model.snapshot.admission.pod_links import pod_links_of
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.write import Refused, Write
@@ -34,6 +36,8 @@ class ChangedObject(Record):
     """The object before the change; None if it is created, or if its kind was not read."""
     new: Object | None
     """The object after the change; None if it is deleted."""
+    cluster: Snapshot
+    """The cluster before the change, which has the documents of the stored objects."""
     ignored_labels: Collection[str] = ()
     """The keys of the labels whose loss does not count."""
 
@@ -60,6 +64,15 @@ class ChangedObject(Record):
     @property
     def new_templates(self) -> Sequence[PodTemplate]:
         return _pod_templates(self.new)
+
+    @property
+    def old_links(self) -> PodLinks | None:
+        """What the old pod spec says about links; None if there is none, or it is not known."""
+        return self.old and pod_links_of(self.old, self.cluster)
+
+    @property
+    def new_links(self) -> PodLinks | None:
+        return self.new and pod_links_of(self.new, self.cluster)
 
     @property
     def changes_pod_labels(self) -> bool:
@@ -101,7 +114,7 @@ def _pod_templates(item: Object | None) -> Sequence[PodTemplate]:
     return templates_of(item) if isinstance(item, PodOwner | Pod) else ()
 
 
-def changed_objects(writes: Iterable[Write]) -> dict[ObjectName, ChangedObject]:
+def changed_objects(writes: Iterable[Write], before: Snapshot) -> dict[ObjectName, ChangedObject]:
     """Return the objects that differ after these writes. Kinds without a type are left out."""
     versions: dict[ObjectName, ChangedObject] = {}
     for write in writes:
@@ -110,7 +123,7 @@ def changed_objects(writes: Iterable[Write]) -> dict[ObjectName, ChangedObject]:
         if isinstance(write, Refused) or (old is None and new is None):
             continue
         name = ObjectName.of(write.item)
-        versions[name] = ChangedObject(versions[name].old if name in versions else old, new)
+        versions[name] = ChangedObject(versions[name].old if name in versions else old, new, before)
     return {name: changed for name, changed in versions.items() if changed.old != changed.new}
 
 
@@ -143,7 +156,7 @@ def _changed_link_ends(result: ChangeResult, before: Snapshot) -> dict[ObjectNam
         kind = LINK_END_BY_NAME[name.kind]
         old = before.get(kind.type, kind.key(name.name, name.namespace))
         if old != new:
-            changed[name] = ChangedObject(old, new)
+            changed[name] = ChangedObject(old, new, before)
     return changed
 
 
@@ -159,7 +172,7 @@ class LinkedChange(Record, dict=True):
     def of(cls, result: ChangeResult) -> Self:
         start = _with_last_applied_ends(result)
         return cls(
-            result, changed_objects(result.writes) | _changed_link_ends(result, start), start
+            result, changed_objects(result.writes, start) | _changed_link_ends(result, start), start
         )
 
     @cached_property

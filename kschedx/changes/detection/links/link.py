@@ -85,6 +85,9 @@ class Moment(Enum):
 class LinkCode(StrEnum):
     """The name of a kind of link. Baselines store it, so it never changes."""
 
+    ADDRESS_LIKELY_PORT = "address-likely-port"
+    ADDRESS_PORT = "address-port"
+    ADDRESS_SERVICE = "address-service"
     AUTOSCALER_REQUEST = "autoscaler-request"
     AUTOSCALER_WORKLOAD = "autoscaler-workload"
     BUDGET = "budget"
@@ -95,6 +98,8 @@ class LinkCode(StrEnum):
     SERVICE_MONITOR = "service-monitor"
     MOVED_PORT = "moved-port"
     MOVED_TARGET_PORT = "moved-target-port"
+    POLICY_ADDRESS = "policy-address"
+    POLICY_ROUTE = "policy-route"
     PORT_OF_OLD_PODS = "port-of-old-pods"
     PROBE_PORT = "probe-port"
     ROUTE_PORT = "route-port"

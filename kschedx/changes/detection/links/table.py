@@ -9,11 +9,13 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.changes.detection.links import (
+    addresses,
     autoscalers,
     bindings,
     budgets,
     monitors,
     mounts,
+    network_policies,
     probes,
     routes,
     target_ports,
@@ -24,6 +26,7 @@ from kschedx.model.api.bindings import ClusterRoleBinding, RoleBinding
 from kschedx.model.api.core import Service
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.monitors import PodMonitor, ServiceMonitor
+from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.routes import GRPCRoute, HTTPRoute, Ingress
 
@@ -147,6 +150,53 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         reads=(HorizontalPodAutoscaler,),
         find=autoscalers.find_request_links,
         explain=autoscalers.explain_missing_request,
+    ),
+    # An address in a variable or an argument to a Service.
+    LinkKind(
+        code=LinkCode.ADDRESS_SERVICE,
+        verdict=Verdict.CAUTION,
+        is_touched_by=addresses.is_touched_by,
+        reads=(Service,),
+        find=addresses.find_services,
+        explain=addresses.explain_service,
+    ),
+    # The same, to a port of the Service that the address states.
+    LinkKind(
+        code=LinkCode.ADDRESS_PORT,
+        verdict=Verdict.CAUTION,
+        is_touched_by=addresses.is_touched_by,
+        reads=(Service,),
+        find=addresses.find_stated_ports,
+        explain=addresses.explain_stated_port,
+        is_certain=True,
+    ),
+    # The same, to a port that is less clear, as in http://store or store:80.
+    LinkKind(
+        code=LinkCode.ADDRESS_LIKELY_PORT,
+        verdict=Verdict.CAUTION,
+        is_touched_by=addresses.is_touched_by,
+        reads=(Service,),
+        find=addresses.find_likely_ports,
+        explain=addresses.explain_likely_port,
+    ),
+    # NetworkPolicies to the connection that an address shows, and to its lookup in DNS.
+    LinkKind(
+        code=LinkCode.POLICY_ADDRESS,
+        verdict=Verdict.CAUTION,
+        is_touched_by=network_policies.changes_connections_of_pods,
+        reads=(Service, NetworkPolicy),
+        find=network_policies.find_links_of_pods,
+        explain=network_policies.explain,
+        crosses_namespaces=True,
+    ),
+    # NetworkPolicies to the connection that a route shows.
+    LinkKind(
+        code=LinkCode.POLICY_ROUTE,
+        verdict=Verdict.CAUTION,
+        is_touched_by=network_policies.changes_connections_of_routes,
+        reads=(Service, NetworkPolicy, Ingress, HTTPRoute, GRPCRoute),
+        find=network_policies.find_links_of_routes,
+        explain=network_policies.explain,
     ),
     # A disruption budget to pods.
     LinkKind(

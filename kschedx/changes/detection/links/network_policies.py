@@ -1,0 +1,114 @@
+"""The links from NetworkPolicies to the connections that the objects show.
+
+A policy may deny much that nobody needs, so only a connection of `connections.py` counts. It can be
+cut by a change of the policy, of the labels of a pod or a namespace, or of a port.
+"""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Final
+
+from kschedx.changes.detection.links.addresses import changes_addresses
+from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
+from kschedx.changes.detection.links.cluster import LinkedCluster
+from kschedx.changes.detection.links.connections import (
+    Connection,
+    Traffic,
+    connections_of_addresses,
+    connections_of_routes,
+)
+from kschedx.changes.detection.links.denials import Denial
+from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
+from kschedx.changes.detection.links.pod_ports import declared_ports
+from kschedx.changes.detection.links.policy_rules import Direction
+from kschedx.model.api.core import Namespace, Service
+from kschedx.model.api.network_policies import NetworkPolicy
+from kschedx.model.api.routes import GatewayRoute, Ingress
+
+_POD_SECURITY_PREFIX: Final = "pod-security.kubernetes.io/"
+_STATES: Final = {True: LinkState.HOLDS, False: LinkState.BROKEN, None: LinkState.UNKNOWN}
+
+
+class _ConnectionLink(Link):
+    """A connection as a link, with what is needed to explain it."""
+
+    connection: Connection
+    direction: Direction
+    traffic: Traffic
+
+
+def changes_connections_of_pods(changed: ChangedObject) -> bool:
+    """Return whether a changed object can cut the connection that an address shows."""
+    is_comparable = changed.old is None or changed.old_links is not None
+    return _changes_permissions(changed) or (is_comparable and changes_addresses(changed))
+
+
+def changes_connections_of_routes(changed: ChangedObject) -> bool:
+    """Return whether a changed object can cut the connection that a route shows."""
+    if isinstance(changed.new, Ingress | GatewayRoute):
+        old = changed.old.backends() if isinstance(changed.old, Ingress | GatewayRoute) else ()
+        backends = {backend for _, backend in old}
+        return any(backend not in backends for _, backend in changed.new.backends())
+    return _changes_permissions(changed)
+
+
+def _changes_permissions(changed: ChangedObject) -> bool:
+    """Return whether a policy changes, or a label or a port that a policy may refer to."""
+    old, new = changed.old, changed.new
+    if isinstance(changed.item, NetworkPolicy):
+        return changed.changes_spec_of(NetworkPolicy)
+    if old is None or new is None:
+        return False
+    if isinstance(new, Namespace):
+        return _differ(old.labels, new.labels, changed)
+    if isinstance(old, Service) and isinstance(new, Service):
+        targets = {(port.target_port or port.port, port.protocol) for port in old.spec.ports}
+        moves = any((p.target_port or p.port, p.protocol) not in targets for p in new.spec.ports)
+        return moves or old.spec.selector != new.spec.selector
+    for before, after in zip(changed.old_templates, changed.new_templates, strict=False):
+        ports = set(declared_ports(after.spec))
+        loses_port = any(port.name and port not in ports for port in declared_ports(before.spec))
+        if loses_port or _differ(before.metadata.labels, after.metadata.labels, changed):
+            return True
+    return False
+
+
+def _differ(old: Mapping[str, str], new: Mapping[str, str], changed: ChangedObject) -> bool:
+    keys = {key for key, _ in old.items() ^ new.items()}
+    return any(
+        not (key in changed.ignored_labels or key.startswith(_POD_SECURITY_PREFIX)) for key in keys
+    )
+
+
+def find_links_of_pods(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[Link]:
+    """Yield a link for each connection that an address shows, and for DNS."""
+    return _links(connections_of_addresses(cluster, namespaces), cluster)
+
+
+def find_links_of_routes(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[Link]:
+    """Yield a link for each connection that a route shows."""
+    return _links(connections_of_routes(cluster, namespaces), cluster)
+
+
+def _links(connections: Iterable[Connection], cluster: LinkedCluster) -> Iterator[Link]:
+    traffic = Traffic(cluster)
+    for connection in connections:
+        is_allowed, direction = traffic.decide(connection)
+        key = (
+            connection.client_name,
+            connection.service,
+            connection.port_name,
+            connection.server_name,
+        )
+        source = LinkEnd(connection.client_name)
+        target = connection.service and LinkEnd(connection.service)
+        yield _ConnectionLink(
+            key, source, target, _STATES[is_allowed], connection, direction, traffic
+        )
+
+
+def explain(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
+    """Explain a connection that was not denied before, or that is new."""
+    assert isinstance(new, _ConnectionLink)
+    earlier = old.connection if isinstance(old, _ConnectionLink) else None
+    denial = Denial(new.connection, new.direction, new.traffic, earlier, change)
+    return denial.as_broken_link()
