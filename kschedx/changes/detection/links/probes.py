@@ -122,9 +122,9 @@ def explain_moved_port(old: Link | None, new: Link, change: LinkedChange) -> Bro
     if fields == [_LIVENESS] or is_job:
         verdict = Verdict.UNSAFE
         clause = f"the new pods of {name} may fail their {kinds} probe"
-        outlook = (
-            f"The kubelet would then stop container {probes[0].container} each time it starts."
-        )
+        container = f"container {probes[0].container}"
+        action = f"stop {container}" if is_job else f"restart {container} again and again"
+        outlook = f"The kubelet would then {action}."
     else:
         verdict = Verdict.STUCK if rollout else Verdict.UNSAFE
         clause = f"the new pods of {name} may never become Ready"

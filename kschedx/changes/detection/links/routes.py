@@ -13,7 +13,7 @@ from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
-from kschedx.changes.detection.links.service_ports import same_port_in
+from kschedx.changes.detection.links.service_ports import same_port_in, target_of
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.model.api.core import Service, ServicePort
@@ -183,26 +183,27 @@ class Routes(NamedTuple):
         earlier = change.before.get(Service, name.namespace, name.name)
         was = earlier and _port_for(route, key.port, earlier)
         ports = service.spec.ports
-        if earlier and was:
+        shown = without_api_group(key.route)
+        if old and earlier and was:
             meant = same_port_in(service, was, earlier)
-            cause = _describe_lost_port(key.port, was, meant)
+            clause = f"{shown} would stop reaching {name}"
+            lost = _describe_lost_port(key.port, was, meant)
+            cause = f"the change {lost}, but the {shown.kind} still asks for {key.port}"
         else:
             meant = ports[0] if len(ports) == 1 else self._port_before(key, service, change)
             listed = join_few_names(list(dict.fromkeys(map(_describe_port, ports))))
-            cause = f"the Service has only {inflect(len(ports), 'port', 'ports')} {listed}"
+            noun = inflect(len(ports), "port", "ports")
+            clause = f"{shown} would not reach {name}"
+            cause = f"it asks for port {key.port}, but the Service has only {noun} {listed}"
         backends = [
             each for each in _backends(route) if (each.service, each.port) == (name, key.port)
         ]
-        in_service = ("spec", "ports", Where(("port",), str(meant.port)), "port") if meant else None
         return BrokenLink(
             (_port_repair(route, backends, meant),) if meant else (),
             source=new.source,
-            target=LinkEnd(name, SuspectField(in_service), meant.port)
-            if in_service and meant
-            else new.target,
+            target=_end_of_port(name, meant) if meant else new.target,
             stayed_behind=new.source,
-            clause=f"{without_api_group(key.route)} would send to port {key.port} of {name}, "
-            "which does not exist",
+            clause=clause,
             cause=cause,
         )
 
@@ -290,15 +291,22 @@ def _describe_port(port: ServicePort) -> str:
     return f"{port.port} ({port.name})" if port.name else str(port.port)
 
 
+def _end_of_port(service: ObjectName, port: ServicePort) -> LinkEnd:
+    path = "spec", "ports", Where(("port",), str(port.port)), "port"
+    return LinkEnd(service, SuspectField(path), port.port)
+
+
 def _describe_lost_port(named: int | str, was: ServicePort, now: ServicePort | None) -> str:
-    """Return a clause on what a change does to the port `was`, which a route knows as `named`."""
+    """Return what a change does to the port `was` of a Service, which a route knows as `named`."""
     if now is None:
-        return "the change removes that port"
+        return f"removes the Service's port {named}"
+    if named == was.name and not now.name:
+        return f"takes the name from the Service's port {now.port}"
     if named == was.name:
-        return f"the change renames it to {now.name}" if now.name else "the change removes its name"
+        return f"renames the Service's port to {now.name}"
     if named == was.port:
-        return f"the change moves it to {now.port}"
-    return f"that was the targetPort of its port {now.port}, and the change moves it"
+        return f"moves the Service's port to {now.port}"
+    return f"moves the Service's targetPort to {target_of(now)}"
 
 
 def _port_repair(route: Object, backends: Sequence[_Backend], port: ServicePort) -> Repair:

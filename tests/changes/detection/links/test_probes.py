@@ -106,7 +106,7 @@ OUTLOOKS = {
         Case(PORT, BY_NAME, LIVE, before=[in_spec("strategy: {type: Recreate}")]),
         "The rollout would then stop, and no Ready pod would be left.",
     ),
-    "a liveness probe": (Case(PORT, BY_NAME, READY), "stop container main each time it starts."),
+    "a liveness probe": (Case(PORT, BY_NAME, READY), "restart container main again and again."),
     "no room, and the Service moves": (Case(PORT, TARGET, READY, LIVE, TOO_LARGE), LEFT),
     "no room, and the Service stays": (Case(TOO_LARGE), "old pods keep serving."),
 }

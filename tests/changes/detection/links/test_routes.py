@@ -42,11 +42,11 @@ CASES = {
     "the Service's port moves": Case(
         SERVICE_PORT,
         verdict="unsafe",
-        says="Ingress shop/store would send to port 80 of Service shop/store, which does not "
-        "exist: the change moves it to 8000",
+        says="Ingress shop/store would stop reaching Service shop/store: the change moves the "
+        "Service's port to 8000, but the Ingress still asks for 80",
     ),
     "the Service's port is renamed": Case(
-        RENAMED_PORT, before=[ingress_port("name: web")], verdict="unsafe", says="renames it to www"
+        RENAMED_PORT, before=[ingress_port("name: web")], verdict="unsafe", says="port to www"
     ),
     "a slip in the port": Case(
         ingress_port("number: 81"), verdict="unsafe", says="has only port 80 (web)"
@@ -55,7 +55,7 @@ CASES = {
         SERVICE_PORT,
         before=[route("namespace: shop, port: 80", "edge"), NO_INGRESS],
         verdict="unsafe",
-        says="HTTPRoute edge/web would send to port 80",
+        says="HTTPRoute edge/web would stop reaching",
     ),
     "a new route to the targetPort": Case(route("port: 8080"), verdict="unsafe", says="port 8080"),
     "a slip in the name": Case(SLIP, verdict="caution", says="Service shop/stores, which does not"),
