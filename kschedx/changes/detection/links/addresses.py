@@ -48,7 +48,8 @@ def _target_of(address: ServiceAddress) -> tuple[str, str, int]:
 
 def _may_name_service(address: ServiceAddress, changed: ChangedObject) -> bool:
     """Return False for the many texts, such as example.com, that only have the form of one."""
-    if address.form == "full":
+    is_one_label = not (address.namespace or address.is_of_one_pod)
+    if address.form == "full" or (address.form == "url" and is_one_label):
         return True
     key = f"{address.namespace or changed.name.namespace}/{address.service}"
     return changed.cluster.get(Service, key) is not None
@@ -172,7 +173,7 @@ def explain_service(old: Link | None, new: Link, change: LinkedChange) -> Broken
         return None
     if old is not None:
         clause = f"{used.client.name} would no longer reach {name}"
-        cause = f"{used.place} names that Service, and the change deletes it"
+        cause = f"{used.own_place} names that Service, and the change deletes it"
         successor = _successor_of(name, change)
     elif used.address.form == "full":
         successor = _meant_service(used, change)
@@ -181,7 +182,7 @@ def explain_service(old: Link | None, new: Link, change: LinkedChange) -> Broken
         clause = f"{used.client.name} would not reach {name}"
         is_absent = change.after.has_all(Service, name.namespace)
         lack = "does not exist" if is_absent else "is not in the manifests"
-        cause = f"{used.place} names that Service, which {lack}"
+        cause = f"{used.own_place} names that Service, which {lack}"
     else:
         return None
     action = f"make {used.place} of {used.client.name} name {successor or 'a Service that exists'}"
@@ -231,7 +232,7 @@ def explain_stated_port(
         fact = f"the Service has only port{'s' * (len(numbers) > 1)} {join_few_names(numbers)}"
     verb = "implies" if used.address.is_port_implied else "names"
     clause = f"{used.client.name} would {'no longer' if old else 'not'} reach {used.service_name}"
-    cause = f"{used.place} {verb} port {number}, but {fact}"
+    cause = f"{used.own_place} {verb} port {number}, but {fact}"
     wanted = f"port {right.port}" if right else "a port"
     action = f"make {used.place} of {used.client.name} name {wanted} of {used.service_name}"
     return _unless_unknown(_broken(new, used, clause, cause, action), used, old, change)

@@ -14,7 +14,6 @@ from kschedx.changes.detection.links.cluster import LinkedCluster, PodSource
 from kschedx.changes.detection.links.pod_addresses import (
     ALL_NAMESPACES,
     UsedAddress,
-    used_addresses,
 )
 from kschedx.changes.detection.links.pod_ports import declared_port
 from kschedx.changes.detection.links.policy_rules import (
@@ -29,6 +28,7 @@ from kschedx.changes.detection.links.policy_rules import (
     any_of,
     may_contain_pods,
 )
+from kschedx.changes.detection.links.service_ports import has_endpoints, target_of
 from kschedx.model.api.core import HEADLESS, Namespace, Service, ServicePort
 from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.network_policies import NetworkPolicy, NetworkPolicyPeer
@@ -79,10 +79,10 @@ class Connection(NamedTuple):
 
 
 def connections_of_addresses(
-    cluster: LinkedCluster, namespaces: Collection[str]
+    addresses: Iterable[UsedAddress], cluster: LinkedCluster
 ) -> Iterator[Connection]:
-    """Yield the connections that the addresses in pods show, if an end is in these namespaces."""
-    for used in used_addresses(cluster, namespaces):
+    """Yield the connections that addresses show: to DNS, and to the pods of their Services."""
+    for used in addresses:
         address, service, client = used.address, used.service, used.client
         is_unread = address.form == "full" and not cluster.has_all(
             Service, used.service_name.namespace
@@ -130,7 +130,7 @@ def _to_service(
 ) -> Iterator[Connection]:
     """Yield a connection for each workload behind a Service, through one of these ports."""
     selector = service.spec.selector
-    if not selector or not ports or service.spec.type == "ExternalName":
+    if not (ports and has_endpoints(service)):
         return
     sources = cluster.selected_by(service.namespace, selector)
     servers: list[tuple[ObjectName | None, Pods]] = [
@@ -157,7 +157,7 @@ def _port_name(service: Service, ports: Sequence[ServicePort]) -> str:
 def _translated(port: ServicePort, server: Pods) -> Port | None:
     """Return the port of the pods to which a Service sends; None if they lack its name."""
     protocol = port.protocol or "TCP"
-    target = port.target_port or port.port
+    target = target_of(port)
     if isinstance(target, int) or server.spec is None:
         return Port(target if isinstance(target, int) else None, protocol, port.port)
     declared = declared_port(server.spec, target, protocol)

@@ -24,7 +24,7 @@ from kschedx.changes.detection.links.policy_rules import (
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.model.api.meta import LabelSelector
-from kschedx.model.api.network_policies import NetworkPolicy, NetworkPolicyPort
+from kschedx.model.api.network_policies import NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import Address
@@ -229,13 +229,18 @@ class Denial(Record, dict=True):
                 continue
             path = "spec", self.direction, index, self._peers_field, position
             in_namespace = self.traffic.namespace_labels(other.namespace).values
-            return _mismatch(
+            reason = _mismatch(
                 policy,
                 (*path, "podSelector"),
                 peer.pod_selector,
                 other.labels.values,
                 ("its rule allows pods", f"those of {self._other_name} have"),
-            ) or _mismatch(
+            )
+            if reason and peer == old_peer:
+                # Until the rollout ends, the old pods need the peer as it is.
+                addition = self._new_peer(policy, index, peer)
+                return reason._replace(repairs=(addition, *reason.repairs))
+            return reason or _mismatch(
                 policy,
                 (*path, "namespaceSelector"),
                 peer.namespace_selector,
@@ -243,6 +248,21 @@ class Denial(Record, dict=True):
                 ("its rule allows namespaces", f"namespace {other.namespace} has"),
             )
         return None
+
+    def _new_peer(self, policy: NetworkPolicy, index: int, like: NetworkPolicyPeer) -> Repair:
+        """Return the repair that adds a peer to a rule, with the labels that `like` asks for."""
+        assert self._other is not None
+        labels = self._other.labels.values
+        peer = self._peer()
+        keys = like.pod_selector.match_labels if like.pod_selector else {}
+        if keys.keys() <= labels.keys():
+            peer["podSelector"] = {"matchLabels": {key: labels[key] for key in keys}}
+        name = ObjectName.of(policy)
+        count = len(rules_of(policy, self.direction)[index].peers)
+        path = _as_path(("spec", self.direction, index, self._peers_field, count))
+        rule = f"{self.direction} rule {index + 1} of {name}"
+        action = f"also allow the new pods of {self._other_name} in {rule}"
+        return Repair((FieldValue(name, path, peer),), action=action)
 
     def _lost_pods(self, policy: NetworkPolicy) -> _Reason | None:
         """Explain an allowing policy that no longer selects the pods, while another one does."""
@@ -263,7 +283,7 @@ class Denial(Record, dict=True):
         if connection.service is None:
             assert connection.used is not None
             used = connection.used
-            needed = f"UDP port {DNS_PORT}, which they need to find {used.service_name}"
+            needed = f"UDP port {DNS_PORT}, which its pods need to find {used.service_name}"
         else:
             number = self._port.number
             port = f"port {number} " if number and len(connection.ports) == 1 else ""
@@ -293,12 +313,14 @@ class Denial(Record, dict=True):
             numbers = sorted({str(port.number) for port in ports})
             what = f"port {join_few_names(numbers)}" if ports else "traffic"
             if self._other is None:
-                allowed = f"{what} from your ingress controller, or from anywhere"
+                allowed = f"{what} from anywhere, and so from the ingress controller"
             else:
                 allowed = f"{what} {self._peers_field} {self._other_name}"
         # The path chooses no item, so it appends one.
         path = _as_path(("spec", self.direction, len(rules_of(policy, self.direction))))
         action = f"add an {self.direction} rule to {name} that allows {allowed}"
+        if self.connection.service and policy.spec.pod_selector == LabelSelector():
+            action += " (it holds for all pods of the namespace)"
         return Repair((FieldValue(name, path, rule),), action=action)
 
     def _peer(self) -> dict[str, Any]:

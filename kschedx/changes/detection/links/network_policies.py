@@ -18,8 +18,10 @@ from kschedx.changes.detection.links.connections import (
 )
 from kschedx.changes.detection.links.denials import Denial
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
+from kschedx.changes.detection.links.pod_addresses import addresses_of, used_addresses
 from kschedx.changes.detection.links.pod_ports import declared_ports
 from kschedx.changes.detection.links.policy_rules import Direction
+from kschedx.changes.detection.links.service_ports import target_of
 from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.api.routes import GatewayRoute, Ingress
@@ -61,8 +63,8 @@ def _changes_permissions(changed: ChangedObject) -> bool:
     if isinstance(new, Namespace):
         return _differ(old.labels, new.labels, changed)
     if isinstance(old, Service) and isinstance(new, Service):
-        targets = {(port.target_port or port.port, port.protocol) for port in old.spec.ports}
-        moves = any((p.target_port or p.port, p.protocol) not in targets for p in new.spec.ports)
+        targets = {(target_of(port), port.protocol) for port in old.spec.ports}
+        moves = any((target_of(p), p.protocol) not in targets for p in new.spec.ports)
         return moves or old.spec.selector != new.spec.selector
     for before, after in zip(changed.old_templates, changed.new_templates, strict=False):
         ports = set(declared_ports(after.spec))
@@ -81,7 +83,7 @@ def _differ(old: Mapping[str, str], new: Mapping[str, str], changed: ChangedObje
 
 def find_links_of_pods(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[Link]:
     """Yield a link for each connection that an address shows, and for DNS."""
-    return _links(connections_of_addresses(cluster, namespaces), cluster)
+    return _links(connections_of_addresses(used_addresses(cluster, namespaces), cluster), cluster)
 
 
 def find_links_of_routes(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[Link]:
@@ -110,5 +112,26 @@ def explain(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | N
     """Explain a connection that was not denied before, or that is new."""
     assert isinstance(new, _ConnectionLink)
     earlier = old.connection if isinstance(old, _ConnectionLink) else None
+    if earlier is None:
+        earlier = _under_other_port_name(new.connection, change.before)
+        if earlier is not None and Traffic(change.before).decide(earlier)[0] is False:
+            return None
     denial = Denial(new.connection, new.direction, new.traffic, earlier, change)
     return denial.as_broken_link()
+
+
+def _under_other_port_name(connection: Connection, before: LinkedCluster) -> Connection | None:
+    """Return the same connection before a change that renames a Service's port, or adds one."""
+    client = connection.client_name
+    if connection.used is None:
+        candidates = connections_of_routes(before, [client.namespace])
+    else:
+        pods = before.pod_source(connection.used.client.key)
+        candidates = connections_of_addresses(addresses_of(pods, before) if pods else (), before)
+    ends = client, connection.service, connection.server_name
+    numbers = {port.number for port in connection.ports}
+    for candidate in candidates:
+        has_same_ends = (candidate.client_name, candidate.service, candidate.server_name) == ends
+        if has_same_ends and any(port.number in numbers for port in candidate.ports):
+            return candidate
+    return None

@@ -34,11 +34,19 @@ class UsedAddress(NamedTuple):
     @property
     def place(self) -> str:
         """Where the address is, as in "variable CACHE_URL". It never has the value."""
+        return self._place("")
+
+    @property
+    def own_place(self) -> str:
+        """The same in a sentence about the client, as in "its variable CACHE_URL"."""
+        return self._place("its ")
+
+    def _place(self, owner: str) -> str:
         address = self.address
         if address.variable:
-            return f"variable {address.variable}"
+            return f"{owner}variable {address.variable}"
         texts = {"env": "a variable", "args": "an argument", "command": "the command"}
-        return f"{texts[address.field]} of container {address.container}"
+        return f"{texts[address.field]} of {owner}container {address.container}"
 
     @property
     def end(self) -> LinkEnd:

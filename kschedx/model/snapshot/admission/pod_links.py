@@ -8,6 +8,7 @@ import re
 from collections.abc import Collection, Iterator
 from typing import Any, Final, TypeVar
 
+from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
 from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod_links import PodLinks
@@ -17,7 +18,7 @@ from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.requirements import items_at, mounts_in
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 T = TypeVar("T", bound=Object)
 
@@ -31,7 +32,17 @@ def pod_links_of(item: Object, snapshot: Snapshot) -> PodLinks | None:
     """Return the links of the pods that an object creates; None if they are not known."""
     if item.metadata.facts.links is not None:
         return item.metadata.facts.links
-    return pod_links_in(item, snapshot.original_document(item))
+    known = _links_of_originals(snapshot.original_documents)
+    key = type(item), key_of(item)
+    if key not in known:
+        known[key] = pod_links_in(item, snapshot.original_document(item))
+    return known[key]
+
+
+@cached_for_last
+def _links_of_originals(_originals: object) -> dict[tuple[type[Object], str], PodLinks | None]:
+    """Return the links that were read so far from the original documents of one cluster."""
+    return {}
 
 
 def pod_links_in(item: Object, whole: Any) -> PodLinks | None:

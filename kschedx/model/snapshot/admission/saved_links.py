@@ -9,7 +9,9 @@ from collections.abc import Callable, Iterable, Iterator
 from kschedx.base.record import replace
 from kschedx.model.api.core import Service
 from kschedx.model.api.meta import Object, with_facts
+from kschedx.model.api.pod import PodSpec
 from kschedx.model.api.pod_links import PodLinks, ServiceAddress
+from kschedx.model.api.workloads.revision import ControllerRevision, Revision
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
@@ -29,29 +31,37 @@ def with_links_saved(saved: Snapshot, source: Snapshot, *, with_probes: bool = T
             services_by_label.setdefault((service.namespace, label), []).append(service)
 
     with_links: list[Object] = []
-    for kind in POD_OWNERS:
-        for key, item in source.all(kind).items():
-            owner = item.metadata.controller
-            is_revision = owner is not None and kind.kind_name == "ReplicaSet"
-            links = None if is_revision else pod_links_of(item, source)
-            if links is None or key not in saved.all(kind):
-                continue
-            labels = item.template.metadata.labels.items()
-            services = (
-                service
-                for label in labels
-                for service in services_by_label.get((item.namespace, label), ())
-            )
-            ports = {*_declared_ports(item), *_target_ports(services)}
-            if with_probes:
-                ports.update(_probe_ports(item, source))
-            links = _with_only_addresses_of_services(_with_only(links, ports), item, source)
-            with_links.append(with_facts(saved.all(kind)[key], links=links))
+    for item, stored in _with_saved_forms(source, saved):
+        if (links := pod_links_of(item, source)) is None:
+            continue
+        labels = item.template.metadata.labels.items()
+        services = (
+            service
+            for label in labels
+            for service in services_by_label.get((item.namespace, label), ())
+        )
+        ports = {*_declared_ports(item.template.spec), *_target_ports(services)}
+        if with_probes:
+            ports.update(_probe_ports(item, source))
+        links = _with_only_addresses_of_services(_with_only(links, ports), item, source)
+        with_links.append(with_facts(stored, links=links))
     return saved.with_objects(with_links)
 
 
-def _declared_ports(item: PodOwner) -> Iterator[int]:
-    spec = item.template.spec
+def _with_saved_forms(
+    source: Snapshot, saved: Snapshot
+) -> Iterator[tuple[PodOwner | Revision, Object]]:
+    """Yield each workload, and each revision that a rollback can restore, with its saved form."""
+    for kind in (*POD_OWNERS, ControllerRevision):
+        for key, stored in saved.all(kind).items():
+            is_revision = isinstance(stored, Revision) and stored.metadata.controller
+            # The file has the start settings of just those revisions.
+            is_wanted = not is_revision or start_settings_of(stored, saved) is not None
+            if is_wanted and isinstance(item := source.get(kind, key), PodOwner | Revision):
+                yield item, stored
+
+
+def _declared_ports(spec: PodSpec) -> Iterator[int]:
     for container in (*spec.init_containers, *spec.containers):
         yield from (port.container_port for port in container.ports)
 

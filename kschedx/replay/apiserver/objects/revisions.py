@@ -218,7 +218,13 @@ class Revisions:
             item = without_revision_mark(item)
         for revision, is_certain in self._equal_revisions(item, proposal, digest):
             if is_certain:
-                return self._with_revision(item, revision), True
+                restored = self._with_revision(item, revision)
+                if proposal.manifest is None and proposal.known_fields is Knowledge.SNAPSHOT_ONLY:
+                    # The request has only some fields, and so does not show the revision's links.
+                    is_current = revision is self._current_revision(item)
+                    source = (is_current and self._original(item)) or revision
+                    restored = with_facts(restored, links=source.metadata.facts.links)
+                return restored, True
             # The request may as well leave the template as it is, which is no rollback.
             if revision.name != self._name_of_stored_revision(old):
                 return with_facts(item, possible_revision=revision.name), False

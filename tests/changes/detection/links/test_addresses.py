@@ -12,6 +12,10 @@ NO_POLICY = removed("NetworkPolicy", "cache")
 WITH_IP = "  clusterIP: None\n", ""
 CACHE_PORT = "port: 6379, targetPort", "port: 6380, targetPort"
 STORE_PORT = "port: 80, targetPort", "port: 8000, targetPort"
+NEW_SERVICE = """apiVersion: v1
+kind: Service
+metadata: {name: api, namespace: shop}
+spec: {ports: [{port: 81}]}"""
 CACHE_URL = "redis://cache.shop.svc:6379"
 
 
@@ -35,7 +39,7 @@ def caution(*replacements, says, before=()):
 CASES = {
     "port-of-pod": caution(
         variable("STATUS_URL", "http://store.shop.svc:8080/status"),
-        says="variable STATUS_URL names port 8080, but that is the port of the pods",
+        says="its variable STATUS_URL names port 8080, but that is the port of the pods",
     ),
     "port-of-service": Case(variable("STATUS_URL", "http://store.shop.svc:80/status")),
     "word-like-a-service": Case(variable("DATABASE", "stores")),
@@ -59,11 +63,14 @@ CASES = {
     ),
     "implied-port-from-other-namespace": caution(
         STORE_PORT,
-        says="an argument of container main implies port 80",
+        says="an argument of its container main implies port 80",
         before=[NO_INGRESS, client("http://store.shop/orders", "office")],
     ),
     "implied-port-that-never-held": Case(
         client("http://store/orders"), before=[NO_INGRESS, STORE_PORT]
+    ),
+    "new-service-lacks-the-port": caution(
+        added(NEW_SERVICE), variable("API", "http://api:8080"), says="the Service has only port 81"
     ),
     "switched-off-client": Case(
         STORE_PORT, before=[NO_INGRESS, client("http://store:80", replicas=0)]
@@ -97,6 +104,31 @@ def test_a_deleted_service_breaks_the_addresses_in_a_snapshot(tmp_path):
     path = saved(Case(before=[client("store.shop.svc", "office")]), tmp_path)
     assessment = assessment_of("try", "-f", path, "kubectl delete service store -n shop")
     assert any("Deployment office/report would no longer" in each for each in links_in(assessment))
+
+
+def test_a_rollback_in_a_snapshot_restores_the_old_address(tmp_path):
+    case = Case()
+    case.write(tmp_path)
+    cluster = json.loads((tmp_path / "cluster.json").read_text())
+    current = next(item for item in cluster["items"] if item["kind"] == "ReplicaSet")
+    old = json.loads(json.dumps(current).replace("5d8f7b6c9", "old").replace("//cache.", "//gone."))
+    old["spec"]["replicas"] = 0
+    for number, revision in enumerate((old, current), 1):
+        revision["metadata"]["annotations"] = {"deployment.kubernetes.io/revision": str(number)}
+    cluster["items"].append(old)
+    (tmp_path / "cluster.json").write_text(json.dumps(cluster))
+    path = str(tmp_path / "saved.json")
+    ask("snapshot", path, "-f", str(tmp_path / "cluster.json"), "--complete")
+    assessment = assessment_of("try", "-f", path, "kubectl rollout undo deploy/store -n shop")
+    assert ["Service shop/gone" in message for message in links_in(assessment)] == [True]
+
+
+def test_an_edit_of_a_snapshot_may_replace_an_address(tmp_path):
+    path = saved(Case(), tmp_path)
+    script = "kubectl set env deploy/store CACHE_URL=x -n shop; kubectl delete svc cache -n shop"
+    assessment = assessment_of("try", "-f", path, script)
+    assert not links_in(assessment)
+    assert any("replaces that address" in doubt["message"] for doubt in assessment["doubts"])
 
 
 def test_a_redacted_snapshot_keeps_the_links_under_pseudonyms(tmp_path):
@@ -141,5 +173,6 @@ def test_no_answer_has_the_value_of_a_variable(command, tmp_path):
     case = Case(variable("DSN", "http://admin:hunter2@store.shop.svc:8080/private"))
     name, *arguments = case.commands(tmp_path)[command]
     answer = ask(name, *(["--diff"] if name == "check" else []), *arguments)
-    assert "8080" in answer.out
-    assert not [word for word in ("admin", "hunter2", "private") if word in answer.out]
+    shown = answer.out + answer.err
+    assert "8080" in shown
+    assert not [word for word in ("admin", "hunter2", "private") if word in shown]

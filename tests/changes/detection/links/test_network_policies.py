@@ -74,6 +74,10 @@ CASES = {
     "denied-already": Case(
         (PORTS, "ports: [{port: 1}]"), before=[(FROM_STORE, "from: [" + OFFICE + "]")]
     ),
+    "denied-already-and-one-more-port": Case(
+        ("targetPort: redis}]", "targetPort: redis}, {name: stats, port: 9121}]"),
+        before=[(PORTS, "ports: [{port: 1}]")],
+    ),
     "no-address-shows-it": Case((PORTS, "ports: [{port: 1}]"), before=[(CACHE_URL, "cache")]),
     "deny-all-ingress": caution(policy("policyTypes: [Ingress]"), says=ROUTE),
     "egress-rules-limit-ingress-too": caution(policy("egress: [{}]"), says=ROUTE),
