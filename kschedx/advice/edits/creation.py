@@ -17,6 +17,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, join_names, noun_and_names
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation
+from kschedx.model.api.meta import with_facts
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import Quantity, to_nano
 from kschedx.model.api.workloads.workload import Templated, Workload
@@ -32,7 +33,6 @@ from kschedx.model.cluster.wording.printed_commands import (
 )
 from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
-from kschedx.model.snapshot.admission.unread_fields import ACCOUNT_ANNOTATION
 from kschedx.model.snapshot.snapshot import ConfigContents, with_annotation
 
 
@@ -77,8 +77,8 @@ class CorrectServiceAccount(UnreadFieldEdit):
         return self.correction.describe(scope)
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
-        return with_annotation(
-            super().apply_to_workload(workload), ACCOUNT_ANNOTATION, self.correction.right
+        return with_facts(
+            super().apply_to_workload(workload), service_account=self.correction.right
         )
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:

@@ -93,7 +93,7 @@ class PutPartsBack(PodEdit, dict=True):
         changed: Any = super().apply_to_workload(workload)
         if not self.change.has_all_fields:
             return cast("WorkloadT", changed)
-        # A simulation reads what the new pods need from annotations of their template.
+        # A simulation reads what the new pods need from the facts of their template.
         no_cluster = Snapshot()
         changed = with_unread_fields_of(changed, self._earlier, no_cluster)
         return cast("WorkloadT", with_start_in_template(changed, no_cluster, is_draft=False))

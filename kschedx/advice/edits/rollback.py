@@ -6,7 +6,7 @@ rolls the troubled workload back, with kubectl, with Helm or in git. `ScaleBack`
 subclasses amend a change that the user has not applied yet.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.advice.edits.corrections import CorrectValue
@@ -15,11 +15,10 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.workloads import ScaleDown
 from kschedx.advice.kubectl.diffs import diff_of, source_row
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.record import field, replace
+from kschedx.base.record import replace
 from kschedx.base.words import capitalized, format_count
 from kschedx.model.api.json_patch import Operation, as_document, diff_documents
 from kschedx.model.api.kept_fields import has_fields, is_kept_whole
-from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.workloads.revision import Revision
@@ -40,9 +39,9 @@ from kschedx.model.cluster.workloads.revisions import (
 )
 from kschedx.model.cluster.workloads.rollbacks import rolled_back_to
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME, RELEASE_NAMESPACE
-from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
+from kschedx.model.snapshot.admission.unread_fields import UnreadFields
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
 # The edit that takes back the last change of a workload.
@@ -69,11 +68,8 @@ class UndoRollout(Edit):
     """The step with the user's commands."""
     git_rows: tuple[Row, ...] = ()
     """The rows of the answer that say where to revert the change in git, with a diff if needed."""
-    annotations: Mapping[str, str] = field(default_factory=dict)
-    """Facts about the revision that `template` does not hold, such as its ServiceAccount.
-
-    kschedx keeps such facts in annotations of its own on the workload.
-    """
+    unread_fields: UnreadFields = UnreadFields()
+    """What the revision has beyond `template`, such as its ServiceAccount."""
 
     @classmethod
     def of(cls, item: Workload, snapshot: Snapshot, namespace: str = "") -> Self | None:
@@ -86,9 +82,7 @@ class UndoRollout(Edit):
         if previous is None or item.metadata.controller or operator_of(item):
             return None
         undo = cls._to_revision(previous, item, snapshot, namespace)
-        # The empty object only collects the annotations.
-        holder = with_unread_fields_of(Object(), previous, snapshot)
-        undo = replace(undo, annotations=holder.metadata.annotations)
+        undo = replace(undo, unread_fields=UnreadFields.of(previous, snapshot))
         if isinstance(item, Rollable) and undo.template.spec.containers:
             # With its whole template, a simulation also tests what the revision's pods need.
             return replace(undo, template=rolled_back_to(item, previous, snapshot).template)
@@ -162,9 +156,7 @@ class UndoRollout(Edit):
         return iter(self.git_rows)
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
-        for key, value in self.annotations.items():
-            workload = with_annotation(workload, key, value)
-        return workload.with_template(self.template)
+        return self.unread_fields.set_on(workload).with_template(self.template)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return self.instructions

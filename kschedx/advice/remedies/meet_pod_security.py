@@ -15,10 +15,11 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation
+from kschedx.model.api.meta import with_facts
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.admission.pod_security import Traits, with_traits
+from kschedx.model.snapshot.admission.pod_security import Traits
 from kschedx.rows.row import Label, Row
 
 
@@ -67,7 +68,9 @@ class CompleteSecurityContext(UnreadFieldEdit):
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         remaining_traits = ((rule, place) for rule, place in self.traits if rule not in self.rules)
-        return with_traits(super().apply_to_workload(workload), remaining_traits)
+        return with_facts(
+            super().apply_to_workload(workload), security_traits=frozenset(remaining_traits)
+        )
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         return tuple(

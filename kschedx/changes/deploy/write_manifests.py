@@ -32,7 +32,7 @@ from kschedx.model.api.schema import Value
 from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
-from kschedx.model.snapshot.admission.pod_security import TRAITS_ANNOTATION, SecurityLevel
+from kschedx.model.snapshot.admission.pod_security import SecurityLevel
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import Kind
@@ -198,7 +198,7 @@ def _unchecked_security_level(named: RequestedObject, write: Write, server: Scri
 
     The level may have been raised since the original was created. The result is empty otherwise.
     """
-    if not is_partial_copy(named) or TRAITS_ANNOTATION in write.item.metadata.annotations:
+    if not is_partial_copy(named) or write.item.metadata.facts.security_traits is not None:
         return ""
     level = SecurityLevel.of(write.name.namespace, server.snapshot, server.release)
     return level.name if level else ""

@@ -23,9 +23,6 @@ from kschedx.model.cluster.admission.pod_creation import CreationRefusal, Resour
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.workloads.template_differences import PlacementRule, placement_rules
 from kschedx.model.cluster.workloads.template_parts import TemplateChange, TemplatePart
-from kschedx.model.snapshot.admission.pod_security import TRAITS_ANNOTATION
-from kschedx.model.snapshot.admission.requirements import REQUIRES_ANNOTATION
-from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION
 
 _AMOUNT_PATH: Final = lazy_compile(r"resources\.(request|limit)s\.(.+)")
 """Matches the path of a request or a limit, such as "resources.requests.cpu"."""
@@ -39,11 +36,11 @@ _NAMED_ITEMS: Final[Mapping[Path, str]] = {
     ("initContainers",): "init container",
 }
 _UNREAD_CHANGES: Final = {
-    TRAITS_ANNOTATION: "changed its security settings",
-    REQUIRES_ANNOTATION: "changed which ConfigMaps and Secrets it needs",
-    START_ANNOTATION: "changed the settings with which its containers start",
+    "security_traits": "changed its security settings",
+    "requirements": "changed which ConfigMaps and Secrets it needs",
+    "start_settings": "changed the settings with which its containers start",
 }
-"""The words for a change of fields that a snapshot file has only as an annotation."""
+"""The words for a change of fields that a snapshot file has only as a fact, by the fact's name."""
 _PRESENT_TENSE: Final = {"added": "adds", "changed": "changes", "removed": "removes", "set": "sets"}
 
 
@@ -54,8 +51,8 @@ def describe_part(
 
     The field is empty if the input lacks it. `refusal` is what the part is suspected of, or None.
     """
-    if part.unread_annotation:
-        return "", _UNREAD_CHANGES[part.unread_annotation]
+    if part.unread_fact:
+        return "", _UNREAD_CHANGES[part.unread_fact]
     path = part.paths[0]
     if item := _added_item(part, change):
         return format_path(path[1:]), f"added the {item}"

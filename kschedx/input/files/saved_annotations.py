@@ -10,6 +10,7 @@ from typing import Any, Final
 from msgspec import json
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
 from kschedx.model.api.facts import NO_FACTS
@@ -19,11 +20,16 @@ from kschedx.model.api.saved_facts import (
     LastChange,
     ManagerWrite,
     ReplicaGrowth,
+    RequiredObject,
     ScalerStatus,
     ScalingStep,
+    StartSettings,
     TemplateFacts,
 )
+from kschedx.model.snapshot.admission.pod_security import RULE_CODES, Traits
 from kschedx.model.snapshot.snapshot import Source, T, key_of
+
+_PLACE_OF_TRAIT: Final = lazy_compile(r"(/(initC|c)ontainers/[0-9]{1,4})?")
 
 
 class _SavedFact(Record):
@@ -57,6 +63,19 @@ def _format_pairs(pairs: Iterable[tuple[str, str]]) -> str:
     return ",".join(map("=".join, pairs))
 
 
+def _parse_traits(text: str) -> Traits:
+    """Return the traits in a text such as "host-namespace=,privileged=/containers/0"."""
+    pairs = _parse_pairs(text)
+    if not all(_PLACE_OF_TRAIT.fullmatch(place) for _, place in pairs):
+        raise ValueError(text)
+    # A newer kschedx may have saved the codes of newer rules.
+    return frozenset((code, place) for code, place in pairs if code in RULE_CODES)
+
+
+def _format_traits(traits: Traits) -> str:
+    return _format_pairs(sorted(traits, key="=".join))
+
+
 SAVED_FACTS: Final[Mapping[str, _SavedFact]] = {
     "kschedx.io/read-as": _SavedFact("original_version"),
     "kschedx.io/kind-names": _SavedFact("kind_names", _parse_list, ",".join),
@@ -64,6 +83,10 @@ SAVED_FACTS: Final[Mapping[str, _SavedFact]] = {
     "kschedx.io/written-at": _SavedFact("written_at"),
     "kschedx.io/field-owners": _as_json("field_owners", FieldOwners),
     "kschedx.io/template": _as_json("template", TemplateFacts),
+    "kschedx.io/security": _SavedFact("security_traits", _parse_traits, _format_traits),
+    "kschedx.io/requires": _as_json("requirements", tuple[RequiredObject, ...]),
+    "kschedx.io/service-account": _SavedFact("service_account"),
+    "kschedx.io/start": _as_json("start_settings", StartSettings),
     "kschedx.io/unsaved-fields": _SavedFact("unsaved_fields_digest"),
     "kschedx.io/growth": _as_json("growth", ReplicaGrowth),
     "kschedx.io/scaling-steps": _as_json("scaling_steps", tuple[ScalingStep, ...]),

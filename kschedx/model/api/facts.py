@@ -23,8 +23,10 @@ if TYPE_CHECKING:
         LastChange,
         ManagerWrite,
         ReplicaGrowth,
+        RequiredObject,
         ScalerStatus,
         ScalingStep,
+        StartSettings,
         TemplateFacts,
     )
 
@@ -84,6 +86,14 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
     """The tool that has applied an object of a snapshot file, and who owns which of its fields."""
     template: TemplateFacts | None = None
     """What a workload's pod template uses, and how it differs from the previous revision."""
+    security_traits: frozenset[tuple[str, str]] | None = None
+    """The rules of Pod Security that a pod spec breaks, and where. Read them with `traits_of`."""
+    requirements: tuple[RequiredObject, ...] | None = None
+    """The ConfigMaps and Secrets that a pod spec needs. Read them with `requirements_of`."""
+    service_account: str | None = None
+    """The ServiceAccount that a pod spec names. Read it with `service_account_of`."""
+    start_settings: StartSettings | None = None
+    """The probes and other start settings of a pod spec. Read them with `start_settings_of`."""
     unsaved_fields_digest: str | None = None
     """The digest of the fields of a revision's template that a snapshot file lacks."""
     growth: ReplicaGrowth | None = None

@@ -21,7 +21,7 @@ from msgspec.structs import force_setattr
 from kschedx.base.caching import cached_for_last
 from kschedx.base.overlay import Overlay, changed_keys, updated_mapping
 from kschedx.base.record import Record, field, replace
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 
@@ -68,7 +68,6 @@ LIST_ANNOTATIONS: Final = (
 )
 
 T = TypeVar("T", bound=Object)
-V = TypeVar("V")
 Original = bytes | dict[str, Any]
 """An object with all its fields as it was read: raw JSON or plain values."""
 
@@ -78,25 +77,10 @@ def key_of(item: Object) -> str:
     return item.name if item.kind_name in CLUSTER_SCOPED else f"{item.namespace}/{item.name}"
 
 
-def with_annotation(item: T, key: str, value: str | Struct | tuple[Struct, ...]) -> T:
-    """Return the object with one more annotation. A value other than a string is stored as JSON."""
-    text = value if isinstance(value, str) else json.encode(value).decode()
-    annotations = {**item.metadata.annotations, key: text}
+def with_annotation(item: T, key: str, value: str) -> T:
+    """Return the object with one more annotation."""
+    annotations = {**item.metadata.annotations, key: value}
     return replace(item, metadata=replace(item.metadata, annotations=annotations))
-
-
-def without_annotations(item: T, keys: Collection[str]) -> T:
-    """Return the object without the annotations that have these keys."""
-    annotations = {k: v for k, v in item.metadata.annotations.items() if k not in keys}
-    return replace(item, metadata=replace(item.metadata, annotations=annotations))
-
-
-def decode_annotation(item: Object, key: str, kind: type[V]) -> V | None:
-    """Return the JSON in an annotation as a value of this type; None if absent or unreadable."""
-    try:
-        return json.decode(item.metadata.annotations.get(key, ""), type=kind)
-    except (DecodeError, RecursionError):
-        return None
 
 
 def decode_original(original: Original | None) -> dict[str, Any] | None:

@@ -29,8 +29,7 @@ from kschedx.model.cluster.startup.start_obstacles import OS_LABEL, StartObstacl
 from kschedx.model.cluster.startup.started_pods import has_started, sources_of
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.model.snapshot.admission.requirements import REQUIRES_ANNOTATION
-from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, start_settings_of
+from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
@@ -78,10 +77,10 @@ class StartChecks:
         The probes of sidecars in `initContainers` do not count.
         """
         source = self._source_of_settings(live)
+        if (settings := source.metadata.facts.start_settings) is not None:
+            return settings.delay_seconds
         delays = self._initial.start_delays
-        key = source.metadata.annotations.get(START_ANNOTATION) or _workload_or_pod(
-            live, self._store
-        )
+        key = _workload_or_pod(live, self._store)
         if key not in delays:
             settings = start_settings_of(source, self._initial.snapshot)
             delays[key] = settings.delay_seconds if settings else 0
@@ -117,13 +116,12 @@ class StartChecks:
 
         operating_systems = frozenset(filter(None, [node.labels.get(OS_LABEL)]))
         check = PodStart(source, live.pod.spec, stored, cluster, operating_systems)
-        annotations = source.metadata.annotations
         images = (container.image for container in live.pod.spec.containers)
         template_key = (
             live.owner or owner,
             live.revision,
-            annotations.get(START_ANNOTATION),
-            annotations.get(REQUIRES_ANNOTATION),
+            source.metadata.facts.start_settings,
+            source.metadata.facts.requirements,
             operating_systems,
             *images,
         )
@@ -193,11 +191,11 @@ class StartChecks:
     def _source_of_settings(self, live: LivePod) -> Object:
         """Return the object from which to read the pod's probes and its references to objects.
 
-        A template that the simulated change has written passes them on to its pods, in
-        annotations. For other pods, the source is the workload as it was before the change.
+        A template that the simulated change has written passes them on to its pods, as
+        facts. For other pods, the source is the workload as it was before the change.
         """
-        annotations = live.pod.metadata.annotations
-        if START_ANNOTATION in annotations or REQUIRES_ANNOTATION in annotations:
+        facts = live.pod.metadata.facts
+        if facts.start_settings is not None or facts.requirements is not None:
             return live.pod
         original = self._initial.store.workloads.get(_workload_or_pod(live, self._store))
         return original or self._store.workload_or_pod_of(live)

@@ -48,6 +48,10 @@ def test_manifest_cannot_set_a_fact(tmp_path):
         ("template", '{"changes": 1}'),
         pytest.param("field-owners", '{"own":{"a":' + "[" * 100_000, id="too deep"),
         ("growth", "{}"),
+        ("requires", '[{"kind":"Secret"}]'),
+        ("security", "privileged"),
+        ("security", "privileged=/volumes/0"),
+        ("start", "null"),
         ("written-by", "example.com"),
     ],
 )

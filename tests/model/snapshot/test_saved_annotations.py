@@ -6,11 +6,9 @@ from pathlib import Path
 
 import kschedx
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
+from kschedx.model.snapshot.snapshot import LIST_ANNOTATIONS
 
-READS = re.compile(
-    r"(?:annotations\.get\(|decode_annotation\(\w+, "
-    r")([A-Z_]+)\b|\b([A-Z_]+) (?:not )?in [\w.]*annotations\b"
-)
+READS = re.compile(r"annotations\.get\(([A-Z_]+)\b|\b([A-Z_]+) (?:not )?in [\w.]*annotations\b")
 NOT_SAVED = {
     "argocd.argoproj.io/sync-wave": "it is read from manifests",
     "autoscaling.keda.sh/paused": "it is read from manifests",
@@ -31,7 +29,7 @@ def annotations_read():
         for found in READS.finditer(path.read_text(encoding="utf-8")):
             module = ".".join(path.relative_to(root.parent).with_suffix("").parts)
             key = getattr(import_module(module), found[1] or found[2])
-            if isinstance(key, str) and not key.startswith("kschedx.io/"):
+            if isinstance(key, str) and key not in LIST_ANNOTATIONS:
                 yield key
 
 

@@ -17,7 +17,6 @@ from kschedx.model.api.facts import FACTS_KEY
 from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Schema
-from kschedx.model.snapshot.admission.unread_fields import ADDED_TEMPLATE_ANNOTATIONS
 from kschedx.replay.apiserver.merging.merge import merge_manifest
 from kschedx.replay.apiserver.method import WriteMethod
 from kschedx.replay.apiserver.objects.named import RequestedObject
@@ -38,8 +37,7 @@ def spec_of(item: Any) -> Any:
 def _stored(value: dict[str, Any]) -> dict[str, Any]:
     for name in {"requests", "limits"} & value.keys():
         value[name] = {key: canonical_quantity(quantity) for key, quantity in value[name].items()}
-    own = FACTS_KEY, *ADDED_TEMPLATE_ANNOTATIONS
-    return {k: part for k, part in value.items() if part != {} and k not in own}
+    return {k: part for k, part in value.items() if part != {} and k != FACTS_KEY}
 
 
 @pytest.mark.parametrize("how", ["apply", "create", "server"])

@@ -27,7 +27,7 @@ from kschedx.changes.deploy.selection import parse_selection
 from kschedx.changes.deploy.shell import PipedManifest
 from kschedx.model.api.facts import NO_FACTS
 from kschedx.replay.apiserver.objects.documents import containers_in, pod_spec_in
-from kschedx.replay.apiserver.objects.partial_copies import as_partial_copy
+from kschedx.replay.apiserver.objects.partial_copies import facts_of_partial_copy
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.server import Server
 
@@ -81,7 +81,7 @@ class PatchedCopy(Record):
         has_images = all(container.get("image") for container in containers_in(stored))
         is_complete = has_images and server.known_fields_of(item) is Knowledge.WHOLE
         if pod_spec_in(stored) and not is_complete:
-            document, facts = as_partial_copy(item, stored, document, server.snapshot)
+            facts = facts_of_partial_copy(item, stored, document, server.snapshot)
         return PipedManifest(json.dumps(document), facts)
 
 

@@ -26,7 +26,6 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import replicas_of, template_of
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
-from kschedx.model.snapshot.admission.unread_fields import ACCOUNT_ANNOTATION
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.rows.row import Label, Row
 
@@ -67,8 +66,8 @@ def needed_objects(manifests: Manifests, item: Object) -> Iterator[tuple[str, st
     """
     spec = template_of(item).spec
     yield from ((_CLAIM_KIND, name) for name in named_claims(spec))
-    # kschedx keeps the serviceAccountName of a manifest's template in an annotation of its own.
-    if (account := item.metadata.annotations.get(ACCOUNT_ANNOTATION, "default")) != "default":
+    account = item.metadata.facts.service_account
+    if account and account != "default":
         yield "ServiceAccount", account
     yield "PriorityClass", spec.priority_class_name
     yield "RuntimeClass", spec.runtime_class_name or ""

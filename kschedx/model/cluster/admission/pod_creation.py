@@ -59,7 +59,6 @@ from kschedx.model.snapshot.admission.pod_security import (
     Traits,
     traits_of,
 )
-from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _DELIBERATE_CODES: Final = ("ordered-ready", "paused", "suspended")
@@ -231,7 +230,7 @@ def namespace_deletion_refusals(snapshot: Snapshot, name: str) -> Iterator[Creat
 
 def _is_from_manifest(pod: Pod) -> bool:
     """Return whether the pod comes from a manifest, or from a template that a change writes."""
-    return START_ANNOTATION in pod.metadata.annotations
+    return pod.metadata.facts.start_settings is not None
 
 
 def _priority_refusals(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:

@@ -24,17 +24,17 @@ from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.revisions import is_of_revision, revisions_of
 from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.admission.unread_fields import (
-    UNREAD_FIELD_ANNOTATIONS,
     with_saved_unread_fields,
     with_start_in_template,
     with_unread_fields_of,
     without_added_annotations,
+    without_unread_fields,
 )
 from kschedx.model.snapshot.admission.unsaved_fields import digest_of_unsaved_fields
 from kschedx.model.snapshot.allow_list import apply_allow_list, apply_older_allow_list
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import ROLLED_OUT
-from kschedx.model.snapshot.snapshot import Snapshot, key_of, without_annotations
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 W = TypeVar("W", bound=Rollable)
 
@@ -42,7 +42,7 @@ W = TypeVar("W", bound=Rollable)
 def rolled_back_to(workload: W, revision: Revision, snapshot: Snapshot) -> W:
     """Return the workload with the whole pod template of one of its revisions in `snapshot`."""
     # What is known of the newer template must not stand in for what is unknown of the older one.
-    restored = without_annotations(workload.with_templates_in(revision), UNREAD_FIELD_ANNOTATIONS)
+    restored = without_unread_fields(workload.with_templates_in(revision))
     restored = with_facts(restored, template=None, possible_revision="")
     restored = with_unread_fields_of(restored, revision, snapshot)
     restored = with_start_in_template(restored, snapshot, is_draft=False)

@@ -5,7 +5,7 @@ keeps the pods from running, kschedx tests the template without each part. A par
 the pod or of a container, one resource with its request and limit, or one volume with its mounts.
 
 The templates are compared with all their fields if the input has them. A snapshot file lacks many
-fields, and has annotations in their place (see `unread_fields.py`). Each of those is then one part.
+fields, and has facts in their place (see `unread_fields.py`). Each of those is then one part.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -24,15 +24,14 @@ from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.workloads.revisions import compare_templates, without_hash
 from kschedx.model.snapshot.admission.unread_fields import (
-    ACCOUNT_ANNOTATION,
+    UnreadFields,
     with_unread_fields,
-    with_unread_fields_of,
     without_added_annotations,
 )
-from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
 _UNREAD: Final = "unread"
-"""The key under which the values of a template have the annotations that stand for other fields."""
+"""The key under which the values of a template have the facts that stand for other fields."""
 _CONTAINER_LISTS: Final = ("initContainers", "containers")
 _MOUNT_LISTS: Final = ("volumeMounts", "volumeDevices")
 _ACCOUNT_FIELDS: Final = ("serviceAccountName", "serviceAccount")
@@ -57,8 +56,8 @@ class TemplatePart(Record):
         return "resources" in path or path[1] in _SCHEDULING_FIELDS
 
     @property
-    def unread_annotation(self) -> str:
-        """The annotation that stands for the part's fields; empty if the input has the fields."""
+    def unread_fact(self) -> str:
+        """The name of the fact that stands for the part's fields; empty if the input has them."""
         return self.paths[0][1] if self.paths[0][0] == _UNREAD else ""
 
 
@@ -90,8 +89,8 @@ class TemplateChange(Record, dict=True):
         """
         if not (template.spec.containers and _has_one_template(item)):
             return cls(item)
-        old = with_unread_fields_of(Object(), earlier, snapshot).metadata.annotations
-        new = with_unread_fields_of(Object(), item, snapshot).metadata.annotations
+        old = UnreadFields.of(earlier, snapshot).known
+        new = UnreadFields.of(item, snapshot).known
         # What is not known of the earlier version cannot be said to have changed.
         old = {key: old.get(key, value) for key, value in new.items()}
         return cls(item, _as_values(template, old), _as_values(item.template, new))
@@ -112,7 +111,7 @@ class TemplateChange(Record, dict=True):
     def _differs_in(self, part: TemplatePart) -> bool:
         if self.values_without([part]) == self.after:
             return False
-        return bool(part.unread_annotation or self.changes_in(part))
+        return bool(part.unread_fact or self.changes_in(part))
 
     def _possible_parts(self) -> Iterator[TemplatePart]:
         yield TemplatePart(tuple(("spec", name) for name in _ACCOUNT_FIELDS))
@@ -195,10 +194,8 @@ class TemplateChange(Record, dict=True):
         item = self.workload.with_template(with_facts(template, facts))
         if self.has_all_fields:
             return with_unread_fields(item, {"spec": {"template": values}})
-        unread = {ACCOUNT_ANNOTATION: field_at(values, ("spec", _ACCOUNT_FIELDS[0]))}
-        for key, value in {**unread, **(values.get(_UNREAD) or {})}.items():
-            item = item if value is None else with_annotation(item, key, value)
-        return item
+        account = field_at(values, ("spec", _ACCOUNT_FIELDS[0]))
+        return UnreadFields(service_account=account, **values.get(_UNREAD, {})).set_on(item)
 
 
 def _has_one_template(item: Workload) -> bool:
@@ -211,9 +208,9 @@ def _items_at(values: Value, path: Path) -> list[Value]:
     return [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []
 
 
-def _as_values(template: PodTemplate, unread: Mapping[str, str]) -> Value:
-    """Return a typed template as plain values, with the annotations for its unread fields."""
+def _as_values(template: PodTemplate, unread: Mapping[str, Any]) -> Value:
+    """Return a typed template as plain values, with the facts for its unread fields."""
     values = as_document(without_added_annotations(without_hash(template)))
-    values = with_field(values, ("spec", _ACCOUNT_FIELDS[0]), unread.get(ACCOUNT_ANNOTATION))
-    others = {key: value for key, value in unread.items() if key != ACCOUNT_ANNOTATION}
+    values = with_field(values, ("spec", _ACCOUNT_FIELDS[0]), unread.get("service_account"))
+    others = {key: value for key, value in unread.items() if key != "service_account"}
     return {**values, _UNREAD: others}

@@ -11,9 +11,9 @@ read.
 """
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from functools import lru_cache
-from typing import Any, Final, Self, TypeVar
+from typing import Any, Final, Self
 
 from kschedx.base.record import Record
 from kschedx.model.api.core import Namespace
@@ -23,9 +23,8 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.revision import ControllerRevision
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
-T = TypeVar("T", bound=Object)
 Traits = frozenset[tuple[str, str]]
 """Pairs of a rule's code and a place that breaks the rule.
 
@@ -33,8 +32,6 @@ The place is "" for the pod itself, or a container's path such as "/containers/0
 """
 
 ENFORCE_LABEL: Final = "pod-security.kubernetes.io/enforce"
-TRAITS_ANNOTATION: Final = "kschedx.io/security"
-"""The annotation with the traits of a manifest, or of a workload in a snapshot file."""
 _TEMPLATE_PATHS: Final = {
     CronJob: "spec.jobTemplate.spec.template",
     ControllerRevision: "data.spec.template",
@@ -203,7 +200,7 @@ RULES: Final = (
 )
 """All rules, in the order in which the API server's message lists violations."""
 # fmt: on
-_RULE_CODES: Final = frozenset(rule.code for rule in RULES)
+RULE_CODES: Final = frozenset(rule.code for rule in RULES)
 
 
 class SecurityLevel(Record):
@@ -342,12 +339,9 @@ def _flatten(value: Any, prefix: str) -> Iterator[tuple[str, str]]:
 
 def traits_of(item: Object, snapshot: Snapshot) -> Traits | None:
     """Return the traits of the pods that an object creates; None if they are not known."""
-    annotation = item.metadata.annotations.get(TRAITS_ANNOTATION)
-    if annotation is None:
-        return traits_in(item, snapshot.original_document(item))
-    # The annotation looks like "host-namespace=,privileged=/containers/0".
-    pairs = re.findall(r"([\w-]+)=(/(?:initC|c)ontainers/\d{1,4}|)(?:,|$)", annotation)
-    return frozenset((code, place) for code, place in pairs if code in _RULE_CODES)
+    if item.metadata.facts.security_traits is not None:
+        return item.metadata.facts.security_traits
+    return traits_in(item, snapshot.original_document(item))
 
 
 def stated_traits(traits: Traits) -> Traits:
@@ -357,13 +351,6 @@ def stated_traits(traits: Traits) -> Traits:
     """
     required_codes = {rule.code for rule in RULES if rule.is_required}
     return frozenset((code, place) for code, place in traits if code not in required_codes)
-
-
-def with_traits(item: T, traits: Iterable[tuple[str, str]] | None) -> T:
-    """Return the object with its traits in an annotation, if they are known."""
-    if traits is None:
-        return item
-    return with_annotation(item, TRAITS_ANNOTATION, ",".join(sorted(map("=".join, traits))))
 
 
 def violations_in(message: str) -> str:

@@ -18,10 +18,8 @@ from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
-REQUIRES_ANNOTATION: Final = "kschedx.io/requires"
-"""The annotation with the requirements of a manifest, or of a workload in a snapshot file."""
 CONFIG_KINDS: Final = ("ConfigMap", "Secret")
 DATA_FIELDS: Final = ("data", "stringData", "binaryData")
 """The fields that hold the keys and values of a ConfigMap or Secret."""
@@ -124,6 +122,6 @@ def items_at(value: Any, path: str) -> list[Value]:
 
 def requirements_of(item: Object, snapshot: Snapshot) -> tuple[RequiredObject, ...] | None:
     """Return what the pods of an object require; None if that is not known."""
-    if REQUIRES_ANNOTATION in item.metadata.annotations:
-        return decode_annotation(item, REQUIRES_ANNOTATION, tuple[RequiredObject, ...])
+    if item.metadata.facts.requirements is not None:
+        return item.metadata.facts.requirements
     return requirements_in(item, snapshot.original_document(item))

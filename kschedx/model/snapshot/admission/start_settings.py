@@ -27,14 +27,7 @@ from kschedx.model.snapshot.admission.requirements import (
     mounts_in,
 )
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
-
-START_ANNOTATION: Final = "kschedx.io/start"
-"""The annotation in which kschedx keeps `StartSettings` as JSON.
-
-It is put on manifests, on the templates of simulated writes, and on workloads in snapshot files.
-"""
-
+from kschedx.model.snapshot.snapshot import Snapshot
 
 _VARIABLE: Final = r"\$\$|\$\(([^)]*)\)"
 """Matches a reference such as $(POD_NAME) and captures the name, or matches the escape $$."""
@@ -74,8 +67,8 @@ def start_settings_in(
 
 def start_settings_of(item: Object, snapshot: Snapshot) -> StartSettings | None:
     """Return the start settings of the pods that an object creates; None if they are not known."""
-    if START_ANNOTATION in item.metadata.annotations:
-        return decode_annotation(item, START_ANNOTATION, StartSettings)
+    if item.metadata.facts.start_settings is not None:
+        return item.metadata.facts.start_settings
     return start_settings_in(item, snapshot.original_document(item))
 
 

@@ -1,10 +1,10 @@
-"""Annotations that carry the fields of a workload which kschedx's typed objects lack.
+"""Facts that stand for the fields of a workload which kschedx's typed objects lack.
 
 Typed objects have only the fields that scheduling reads. To predict whether new pods start, a
 simulation needs four more things, the *unread fields*: the security *traits* (the Pod Security
 rules that the template breaks), the ServiceAccount, the required ConfigMaps and Secrets, and the
 start settings, such as probes. This module extracts them from `whole`, the object as plain JSON
-values, and keeps them in kschedx.io/ annotations on `item`, the typed object.
+values, and keeps them in the facts of `item`, the typed object.
 
 The last functions do the same for *unknown fields*: those of an operator's resource that are not in
 the CRD which kschedx knows.
@@ -12,61 +12,69 @@ the CRD which kschedx knows.
 
 from collections.abc import Iterator
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Self, TypeVar
 
-from kschedx.base.record import replace
+from kschedx.base.record import Record, asdict, replace
 from kschedx.base.words import join_few_names, printable
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.facts import UnknownFields
-from kschedx.model.api.meta import Object, with_facts
+from kschedx.model.api.meta import M, Object, with_facts
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.release import Release
-from kschedx.model.api.saved_facts import RequiredObject
+from kschedx.model.api.saved_facts import RequiredObject, StartSettings
 from kschedx.model.api.schema import read_generated_table
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.snapshot.admission.pod_security import (
-    TRAITS_ANNOTATION,
     SecurityLevel,
+    Traits,
     stated_traits,
     template_in,
     traits_in,
     traits_of,
-    with_traits,
 )
-from kschedx.model.snapshot.admission.requirements import (
-    REQUIRES_ANNOTATION,
-    items_at,
-    requirements_in,
-    requirements_of,
-)
-from kschedx.model.snapshot.admission.start_settings import (
-    START_ANNOTATION,
-    start_settings_in,
-    start_settings_of,
-)
+from kschedx.model.snapshot.admission.requirements import items_at, requirements_in, requirements_of
+from kschedx.model.snapshot.admission.start_settings import start_settings_in, start_settings_of
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, with_annotation
+from kschedx.model.snapshot.snapshot import Snapshot
 
 T = TypeVar("T", bound=Object)
 W = TypeVar("W", bound=PodOwner)
-ACCOUNT_ANNOTATION: Final = "kschedx.io/service-account"
-"""The annotation with the ServiceAccount that the template of a manifest names."""
-UNREAD_FIELD_ANNOTATIONS: Final = (
-    TRAITS_ANNOTATION,
-    ACCOUNT_ANNOTATION,
-    REQUIRES_ANNOTATION,
-    START_ANNOTATION,
-)
-"""The annotations in which an object keeps its unread fields."""
-ADDED_TEMPLATE_ANNOTATIONS: Final = (
-    START_ANNOTATION,
-    REQUIRES_ANNOTATION,
-    ACCOUNT_ANNOTATION,
-)
-"""The annotations that kschedx adds to the pod template of a simulated write."""
+
+
+class UnreadFields(Record):
+    """The unread fields of one pod spec, under their names in `ObjectFacts`. None is not known."""
+
+    security_traits: Traits | None = None
+    requirements: tuple[RequiredObject, ...] | None = None
+    service_account: str | None = None
+    start_settings: StartSettings | None = None
+
+    @classmethod
+    def of(cls, item: Object, cluster: Snapshot) -> Self:
+        """Return the unread fields of the pods that an object creates."""
+        return cls(
+            traits_of(item, cluster),
+            requirements_of(item, cluster),
+            service_account_of(item, cluster),
+            start_settings_of(item, cluster),
+        )
+
+    @property
+    def known(self) -> dict[str, Any]:
+        """The values that are known, by their names."""
+        return {name: value for name, value in asdict(self).items() if value is not None}
+
+    def set_on(self, item: M) -> M:
+        """Return an object or a template with the known values. It keeps its other facts."""
+        return with_facts(item, **self.known)
+
+
+def without_unread_fields(item: T) -> T:
+    """Return the object without the facts that stand for its unread fields."""
+    return with_facts(item, **asdict(UnreadFields()))
 
 
 def service_account_in(item: Object, whole: Any) -> str | None:
@@ -87,33 +95,23 @@ def volumes_in(item: Object, part: Any) -> list[str]:
 
 
 def with_unread_fields(item: T, whole: Any, mounted: list[str] | None = None) -> T:
-    """Return the object with annotations for the unread fields in `whole`.
+    """Return the object with facts for the unread fields in `whole`.
 
     If `whole` has only some of the fields, `mounted` names the volumes that count as mounted
     although `whole` may have no mount for them.
     """
-    item = with_traits(item, traits_in(item, whole))
-    if (account := service_account_in(item, whole)) is not None:
-        item = with_annotation(item, ACCOUNT_ANNOTATION, account)
-    if (required := requirements_in(item, whole, mounted or ())) is not None:
-        item = with_annotation(item, REQUIRES_ANNOTATION, required)
-    if (settings := start_settings_in(item, whole, mounted)) is not None:
-        item = with_annotation(item, START_ANNOTATION, settings)
-    return item
+    unread = UnreadFields(
+        traits_in(item, whole),
+        requirements_in(item, whole, mounted or ()),
+        service_account_in(item, whole),
+        start_settings_in(item, whole, mounted),
+    )
+    return unread.set_on(item)
 
 
 def with_unread_fields_of(item: T, source: Object, cluster: Snapshot) -> T:
-    """Annotate `item` with the unread fields of `source`, whose pod template it shares."""
-    item = with_traits(item, traits_of(source, cluster))
-    annotations = {
-        ACCOUNT_ANNOTATION: service_account_of(source, cluster),
-        REQUIRES_ANNOTATION: requirements_of(source, cluster),
-        START_ANNOTATION: start_settings_of(source, cluster),
-    }
-    for key, value in annotations.items():
-        if value is not None:
-            item = with_annotation(item, key, value)
-    return item
+    """Give `item` the unread fields of `source`, whose pod template it shares."""
+    return UnreadFields.of(source, cluster).set_on(item)
 
 
 def workload_of_next_pods(item: Object | None, cluster: Snapshot) -> Workload | None:
@@ -124,7 +122,7 @@ def workload_of_next_pods(item: Object | None, cluster: Snapshot) -> Workload | 
 
 
 def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
-    """Copy what a workload's pods need to start into annotations of its pod template.
+    """Copy what a workload's pods need to start into the facts of its pod template.
 
     That way, each revision has its own start settings, requirements and ServiceAccount. With
     `is_draft`, the template is also marked as a draft. A workload that does not make
@@ -135,29 +133,18 @@ def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
         len(item.templates) != 1 or item.direct_pod_owners or item.named_pods
     ):
         return item
-    annotations = {
-        START_ANNOTATION: start_settings_of(item, cluster),
-        REQUIRES_ANNOTATION: requirements_of(item, cluster),
-        ACCOUNT_ANNOTATION: service_account_of(item, cluster),
-    }
-    # `with_annotation` takes an Object, and a template is not one.
-    holder = Object(metadata=item.template.metadata)
-    for key, value in annotations.items():
-        if value is not None:
-            holder = with_annotation(holder, key, value)
-    if is_draft:
-        holder = with_facts(holder, is_draft=True)
-    return item.with_template(replace(item.template, metadata=holder.metadata))
+    needs = UnreadFields(
+        requirements=requirements_of(item, cluster),
+        service_account=service_account_of(item, cluster),
+        start_settings=start_settings_of(item, cluster),
+    )
+    template = needs.set_on(item.template)
+    return item.with_template(with_facts(template, is_draft=True) if is_draft else template)
 
 
 def without_added_annotations(template: PodTemplate) -> PodTemplate:
     """Return a template with only what makes it a revision of its own, to compare or hash it."""
-    template = with_facts(template, template.metadata.facts.of_revision)
-    annotations = template.metadata.annotations
-    kept = {
-        key: value for key, value in annotations.items() if key not in ADDED_TEMPLATE_ANNOTATIONS
-    }
-    return replace(template, metadata=replace(template.metadata, annotations=kept))
+    return with_facts(template, template.metadata.facts.of_revision)
 
 
 def describe_added_settings(old: Object, new: Object, cluster: Snapshot) -> str:
@@ -196,13 +183,13 @@ def describe_added_settings(old: Object, new: Object, cluster: Snapshot) -> str:
 
 
 def with_edited_unread_fields(item: T, before: Any, after: Any) -> T:
-    """Update the annotations of a workload from a snapshot file after an edit, such as a patch.
+    """Update the facts of a workload from a snapshot file after an edit, such as a patch.
 
     `before` and `after` are the workload as plain JSON values. They have only the saved fields and
-    those that the edit sets, so an annotation changes only if the two differ in that respect.
+    those that the edit sets, so a fact changes only if the two differ in that respect.
     """
     if (account := service_account_in(item, after)) and account != service_account_in(item, before):
-        item = with_annotation(item, ACCOUNT_ANNOTATION, account)
+        item = with_facts(item, service_account=account)
     item = _with_edited_traits(item, before, after)
 
     mounted = volumes_in(item, before)
@@ -211,16 +198,16 @@ def with_edited_unread_fields(item: T, before: Any, after: Any) -> T:
     if new_required != old_required:
         # The file does not say which field had each saved reference, so the edit may have
         # overwritten any of them.
-        saved = decode_annotation(item, REQUIRES_ANNOTATION, tuple[RequiredObject, ...]) or ()
+        saved = item.metadata.facts.requirements or ()
         doubtful = (
             replace(entry, may_be_replaced=True) for entry in saved if entry not in new_required
         )
-        item = with_annotation(item, REQUIRES_ANNOTATION, (*new_required, *doubtful))
+        item = with_facts(item, requirements=(*new_required, *doubtful))
 
     old_settings = start_settings_in(item, before, mounted)
     new_settings = start_settings_in(item, after, mounted)
     if new_settings and new_settings != old_settings:
-        item = with_annotation(item, START_ANNOTATION, new_settings)
+        item = with_facts(item, start_settings=new_settings)
     return item
 
 
@@ -230,52 +217,46 @@ def _with_edited_traits(item: T, before: Any, after: Any) -> T:
     new_traits = traits_in(item, after)
     if old_traits is None or new_traits is None or old_traits == new_traits:
         return item
-    if TRAITS_ANNOTATION not in item.metadata.annotations:  # its traits are unknown, and stay so
+    saved = item.metadata.facts.security_traits
+    if saved is None:  # its traits are unknown, and stay so
         return item
-    saved = traits_of(item, Snapshot()) or frozenset()  # the annotation needs no snapshot
     removed = old_traits - new_traits
     added = stated_traits(new_traits - old_traits)
-    return with_traits(item, (saved - removed) | added)
+    return with_facts(item, security_traits=(saved - removed) | added)
 
 
 def with_unread_fields_saved(saved: Snapshot, source: Snapshot) -> Snapshot:
-    """Annotate the workloads and ServiceAccounts in `saved` with their unread fields.
+    """Give the workloads and ServiceAccounts in `saved` their unread fields.
 
     `saved` is the reduced snapshot that will be written to a file, and `source` is the snapshot
     that it was made from.
     """
-    annotated: list[Object] = []
+    changed: list[Object] = []
     for kind in KINDS_WITH_FULL_TEMPLATE:
         for key, item in source.all(kind).items():
             stored = saved.all(kind)[key]
             if not (isinstance(item, Revision) and item.metadata.controller):
-                annotated.append(with_saved_unread_fields(stored, item, source))
+                changed.append(with_saved_unread_fields(stored, item, source))
             # Most revisions have their workload's template. `with_revisions_saved` does the others.
             elif SecurityLevel.of(item.namespace, source, Release()):
-                annotated.append(with_traits(stored, traits_of(item, source)))
+                changed.append(with_facts(stored, security_traits=traits_of(item, source)))
     for key, item in source.all(ServiceAccount).items():
         if required := requirements_of(item, source):
-            annotated.append(
-                with_annotation(saved.all(ServiceAccount)[key], REQUIRES_ANNOTATION, required)
-            )
-    return saved.with_objects(annotated)
+            changed.append(with_facts(saved.all(ServiceAccount)[key], requirements=required))
+    return saved.with_objects(changed)
 
 
 def with_saved_unread_fields(stored: T, item: Object, source: Snapshot) -> T:
     """Give `stored`, the form of `item` in a snapshot file, the unread fields that it may have."""
-    stored = with_traits(stored, traits_of(item, source))
-    if (required := requirements_of(item, source)) is not None:
-        stored = with_annotation(stored, REQUIRES_ANNOTATION, required)
-    if account := service_account_of(item, source):
-        stored = with_annotation(stored, ACCOUNT_ANNOTATION, account)
-    if (settings := start_settings_of(item, source)) is not None:
-        stored = with_annotation(stored, START_ANNOTATION, settings.without_setup)
-    return stored
+    unread = UnreadFields.of(item, source)
+    if unread.start_settings is not None:
+        unread = replace(unread, start_settings=unread.start_settings.without_setup)
+    return unread.set_on(stored)
 
 
 def service_account_of(item: Object, snapshot: Snapshot) -> str | None:
     """Return the ServiceAccount of the pods that an object creates; None if it is not known."""
-    return item.metadata.annotations.get(ACCOUNT_ANNOTATION) or service_account_in(
+    return item.metadata.facts.service_account or service_account_in(
         item, snapshot.original_document(item)
     )
 

@@ -50,7 +50,7 @@ def _changed_fields(
         before = template_in(old, proposal.before.document) or {}
         after = template_in(new, proposal.after.document) or {}
         return changed_fields(before, after)
-    # A snapshot file lacks the dropped fields. It has only annotations that summarize some of them.
+    # A snapshot file lacks the dropped fields. It has only facts that summarize some of them.
     if added := describe_added_settings(old, new, cluster):
         return [added]
     # The manifest may also remove a setting that Pod Security admission requires.

@@ -19,7 +19,6 @@ from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.kruise import IN_PLACE, IN_PLACE_FIELDS
 from kschedx.model.api.workloads.workload import RESTARTED_AT, Workload
 from kschedx.model.snapshot.admission.defaults import apply_defaults
-from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION
 from kschedx.model.snapshot.admission.stored_template import changed_fields, normalize_spec
 from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.allow_list import apply_allow_list, apply_older_allow_list
@@ -30,7 +29,7 @@ _SAVED_LATER: Final = frozenset(
 )
 """The fields of a Job that older snapshot files may lack.
 
-A workload with the annotation `START_ANNOTATION` is from a file that is new enough to have them.
+A workload with saved start settings is from a file that is new enough to have them.
 """
 
 
@@ -103,7 +102,7 @@ def update_of_saved(
         new_workload = convert({"spec": manifest_spec}, kind)
         in_saved = _compare_specs(before, *saved_specs(last_workload, new_workload))
         covered = in_saved.outside_template
-        if START_ANNOTATION not in before.metadata.annotations:
+        if before.metadata.facts.start_settings is None:
             covered = covered - _SAVED_LATER  # `as_saved` has left these out of the merged spec.
         changed = _ChangedFields(
             changed.outside_template | (in_manifests.outside_template - covered),
@@ -133,7 +132,7 @@ def as_saved(manifest: Object, stated: Value, stored: Object) -> Value:
     `manifest` is the typed workload, and `stated` is its spec as it is written.
     """
     spec: Value = _with_empty_fields(_saved_spec(manifest), stated)
-    is_from_older_snapshot = START_ANNOTATION not in stored.metadata.annotations
+    is_from_older_snapshot = stored.metadata.facts.start_settings is None
     if is_from_older_snapshot:  # such a file lacks these fields, or parts of them
         return {name: part for name, part in spec.items() if name not in _SAVED_LATER}
     return spec

@@ -15,13 +15,10 @@ from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.release import Release
-from kschedx.model.api.saved_facts import StartSettings
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
-from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.snapshot import decode_annotation
 
 T = TypeVar("T", bound=Object)
 
@@ -92,8 +89,8 @@ def containers_in(document: Value) -> list[Value]:
 
 
 def add_start_settings(pod_spec: Value, item: Object) -> None:
-    """Add to a pod spec the fields that a snapshot file keeps in an annotation of `item`."""
-    if settings := decode_annotation(item, START_ANNOTATION, StartSettings):
+    """Add to a pod spec the fields that a snapshot file keeps in the facts of `item`."""
+    if settings := item.metadata.facts.start_settings:
         _add_saved_fields(pod_spec, as_document(settings.without_setup))
 
 
