@@ -71,7 +71,7 @@ def schema() -> dict[str, Any]:
 
 def all_kinds() -> tuple[str, ...]:
     """The types of all objects that can be filled."""
-    built_in = (kind for kind in kinds.ALL if not (kind.is_custom or kind.only_names))
+    built_in = (kind for kind in kinds.SAVED if not (kind.is_custom or kind.only_names))
     return (*map(_type_name, built_in), *NOT_READ)
 
 
@@ -140,7 +140,7 @@ def cluster(draw: random.Random, text: Text) -> list[dict[str, Any]]:
 
 
 def _api_version(group: str, version: str) -> str:
-    known = next((kind.groups[0] for kind in kinds.ALL if _group(kind.groups[0]) == group), "")
+    known = next((kind.groups[0] for kind in kinds.SAVED if _group(kind.groups[0]) == group), "")
     return f"{known}/{version}" if known else version
 
 
