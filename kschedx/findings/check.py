@@ -30,7 +30,7 @@ from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.detection.single_rollout import AssessedRollout
 from kschedx.changes.detection.suspects import STRATEGY
 from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.verdicts.origin import ABOUT_UNREAD_LINK, NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import (
     Doubt,
     Issue,
@@ -355,6 +355,8 @@ def compare_with_base(
         finding
         for finding in base_findings
         if not finding.is_about_unchecked_input
+        # The base has no base of its own, so each of its policies seems to change.
+        and not finding.about.startswith(ABOUT_UNREAD_LINK)
         and not _loses_data_again(finding, change.base, plan.manifests)
     ]
     base_errors = list(filter(is_error, base_findings))

@@ -98,7 +98,7 @@ def test_a_live_cluster_shows_the_broken_link_or_a_doubt(kind, command, tmp_path
     objects, file = breaking(kind, tmp_path)
 
     with live_cluster(objects, tmp_path) as source:
-        assert answer(command, file, *source)[2] == {"broken-link"}
+        assert answer(command, file, *source)[2] & {"broken-link", "not-read"} == {"broken-link"}
     with live_cluster(objects, tmp_path, LISTED[kind], 403) as source:
         assert "not-read" in answer(command, file, *source)[2]
 
@@ -202,8 +202,8 @@ NO_LINK = {
     "drain": (("try", "kubectl drain n1 --ignore-daemonsets"), APP),
     "annotation": (("try", "kubectl annotate ingress/store -n shop a=b"), APP),
     "upgrade": (("simulate-upgrade", "deploy/shop/store"), APP),
-    "unchanged apply": (APPLY, replaced(APP, [NO_POLICY])),
-    "applied image": (APPLY, replaced(NEW_IMAGE, [NO_POLICY])),
+    "unchanged apply": (APPLY, replaced(APP, [NO_POLICY, NO_INGRESS])),
+    "applied image": (APPLY, replaced(NEW_IMAGE, [NO_POLICY, NO_INGRESS])),
     "check": (("check", "FOLDER/new.yaml", "--base", "FOLDER/base.yaml"), NEW_IMAGE),
 }
 
@@ -213,7 +213,7 @@ def test_a_change_that_touches_no_link_lists_none_of_them(arguments, text, tmp_p
     assert lists_of_link_ends(tmp_path, *arguments, text=text) == []
 
 
-def test_a_written_policy_takes_one_list_to_show_that_it_is_unchanged(tmp_path):
+def test_unchanged_policies_and_routes_take_one_list_together(tmp_path):
     lists = lists_of_link_ends(tmp_path, *APPLY, text=NEW_IMAGE)
 
     assert lists == ["/namespaces/shop/networkpolicies"]
@@ -258,3 +258,23 @@ def test_the_test_of_a_fix_sees_the_ends_that_the_fix_touches(tmp_path):
         screen = flat(ask("try", *source, f"kubectl apply -f {file}").out)
 
     assert "the change is then OK (simulated)" in screen
+
+
+def test_the_test_of_a_fix_sees_the_namespace_of_the_other_end(tmp_path):
+    objects, file = breaking("HTTPRoute", tmp_path)
+
+    with live_cluster(objects, tmp_path) as source:
+        screen = flat(ask("try", *source, f"kubectl apply -f {file}").out)
+
+    assert "in HTTPRoute edge/other" in screen
+    assert "were read" not in screen
+
+
+def test_a_new_route_that_a_policy_denies_is_found(tmp_path):
+    ingress = NO_INGRESS[0].replace("store", "cache").replace("number: 80", "number: 6379")
+    (file := tmp_path / "new.yaml").write_text(ingress)
+
+    with live_cluster(deployed(APP), tmp_path) as source:
+        said = ask("try", *source, f"kubectl apply -f {file}")
+
+    assert "NetworkPolicy shop/cache" in flat(said.out)

@@ -37,6 +37,8 @@ ABOUT_UNREAD: Final = "unread "
 
 The name of the kind follows.
 """
+ABOUT_UNREAD_LINK: Final = f"{ABOUT_UNREAD}end of a link: "
+"""Like `ABOUT_UNREAD`, if those objects may have a link that the change breaks."""
 
 
 class SuspectField(Record):

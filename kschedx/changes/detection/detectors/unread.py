@@ -20,7 +20,7 @@ from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows, shown_kind
-from kschedx.changes.verdicts.origin import ABOUT_UNREAD, RiskOrigin
+from kschedx.changes.verdicts.origin import ABOUT_UNREAD, ABOUT_UNREAD_LINK, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
 from kschedx.model.api.event import Event
@@ -109,9 +109,8 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
         verb = "could be listed" if is_unreadable else "were read"
         why = f"no {shown_kinds} objects {verb}"
         # `check` reports the objects with the same cause together.
-        origin = RiskOrigin(
-            subject, headline, why, rows, about=ABOUT_UNREAD + kinds[0], cause=(why, effect)
-        )
+        about = (ABOUT_UNREAD_LINK if effect == _MAY_BREAK_LINK else ABOUT_UNREAD) + kinds[0]
+        origin = RiskOrigin(subject, headline, why, rows, about=about, cause=(why, effect))
         yield Doubt.of(
             origin,
             DoubtCode.NOT_READ,

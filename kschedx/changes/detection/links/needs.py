@@ -8,17 +8,19 @@ hold, the stored one does not matter. That is not so for a NetworkPolicy: what i
 allowed, another policy may deny.
 """
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Hashable, Iterator
 from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
-from kschedx.changes.detection.links.link import LinkState
+from kschedx.changes.detection.links.cluster import LinkedCluster
+from kschedx.changes.detection.links.link import Link, LinkKind, LinkState
 from kschedx.changes.detection.links.resolver import NeededKind, needed_kinds
 from kschedx.changes.detection.links.table import LINK_KINDS
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.network_policies import NetworkPolicy
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Deleted, Refused
@@ -29,32 +31,32 @@ _ACT_TOGETHER: Final = (NetworkPolicy,)
 
 def kinds_that_may_hide_a_risk(result: ChangeResult) -> Iterator[NeededKind]:
     """Yield the kinds that were not read, and whose objects may have a link that breaks."""
-    needs = _needs(LinkedChange.of(result), with_blame=False)
+    needs = _needs(LinkedChange.of(result), is_live=False)
     return (need for need in needs if not _was_read(need, result.before))
 
 
 def kinds_to_list(result: ChangeResult) -> Iterator[NeededKind]:
     """Yield the kinds of `kinds.LINK_ENDS` that a live cluster should still be asked for."""
     cluster = result.before
-    needs = list(_needs(LinkedChange.of(result), with_blame=True))
-    for need in (*needs, *_needs_of_fixes(needs)):
+    change = LinkedChange.of(result)
+    for need in (*_needs(change, is_live=True), *_needs_of_fixes(change)):
         name = need.kind.kind_name
         is_unasked = name in cluster.unrequested_kinds and name not in cluster.unreadable_kinds
         if name in LINK_END_BY_NAME and is_unasked and not _was_read(need, cluster):
             yield need
 
 
-def _needs(change: LinkedChange, *, with_blame: bool) -> Iterator[NeededKind]:
-    """Yield the needed kinds; `with_blame` also those that only show who has broken a link."""
+def _needs(change: LinkedChange, *, is_live: bool) -> Iterator[NeededKind]:
+    """Yield the needed kinds; if `is_live`, also those that are worth a request but no doubt."""
     cluster = change.result.before
     unseen = {name: each for name, each in change.changed.items() if _is_unseen(each, cluster)}
     known = {name: each for name, each in change.changed.items() if name not in unseen}
     for need in needed_kinds(replace(change, changed=known)):
-        # An object that the manifests or a file show is not needed from its kind's list again.
+        # The list of its own kind only shows whether an object's link was broken already.
         is_own_kind = need.kind.kind_name == need.subject.kind
-        if with_blame or not is_own_kind or issubclass(need.kind, _ACT_TOGETHER):
+        if is_live or not is_own_kind or issubclass(need.kind, _ACT_TOGETHER):
             yield need._replace(namespace=need.namespace or None)
-    yield from _needs_of_unseen(unseen.values(), change, with_blame=with_blame)
+    yield from _needs_of_unseen(unseen.values(), change, is_live=is_live)
     yield from _needs_of_commands(change)
 
 
@@ -71,7 +73,7 @@ def _is_unseen(changed: ChangedObject, cluster: Snapshot) -> bool:
 
 
 def _needs_of_unseen(
-    unseen: Collection[ChangedObject], change: LinkedChange, *, with_blame: bool
+    unseen: Collection[ChangedObject], change: LinkedChange, *, is_live: bool
 ) -> Iterator[NeededKind]:
     """Yield what the written objects need whose earlier versions are not known."""
     yield from (_own_kind(each) for each in unseen if isinstance(each.item, _ACT_TOGETHER))
@@ -79,11 +81,14 @@ def _needs_of_unseen(
     for row in LINK_KINDS:
         touching = [_own_kind(each) for each in alone if row.is_touched_by(each)]
         others = [kind for kind in row.reads if kind.kind_name not in LINK_END_BY_NAME]
+        if is_live:  # a policy may deny a new route, which is too rare to doubt each written one
+            others += (kind for kind in row.reads if kind in _ACT_TOGETHER)
         yield from (need._replace(kind=kind) for need in touching for kind in others)
         # A link that is broken for certain is reported even if the old object stays unknown.
-        if touching and (with_blame or not row.is_certain):
-            links = row.find(change.after, sorted({need.subject.namespace for need in touching}))
-            broken = {link.source.object for link in links if link.state is LinkState.BROKEN}
+        if touching and (is_live or not row.is_certain):
+            namespaces = sorted({need.subject.namespace for need in touching})
+            links = _broken_links(row, change.after, namespaces).values()
+            broken = {end.object for link in links for end in (link.source, link.target) if end}
             yield from (need for need in touching if need.subject in broken)
 
 
@@ -106,16 +111,33 @@ def _needs_of_commands(change: LinkedChange) -> Iterator[NeededKind]:
                 yield NeededKind(write.name, kind.type, namespace)
 
 
-def _needs_of_fixes(needs: list[NeededKind]) -> Iterator[NeededKind]:
-    """Yield the kinds that the test of a fix needs, which may change a Service to mend a link."""
-    by_namespace = {need.subject.namespace: need for need in needs if need.kind is Service}
-    for namespace, need in by_namespace.items():
-        if need.subject.kind in LINK_END_BY_NAME:
-            continue  # the fix then changes that object
-        for row in LINK_KINDS:
-            if Service in row.reads:
-                scope = None if row.crosses_namespaces else namespace
-                yield from (NeededKind(need.subject, kind, scope) for kind in row.reads)
+def _needs_of_fixes(change: LinkedChange) -> Iterator[NeededKind]:
+    """Yield the kinds that the test of a fix needs. It may change either end of a broken link.
+
+    Only the links to Services lead on to others, as from a targetPort to the routes of its Service.
+    """
+    ends: dict[str, ObjectName] = {}
+    for row in LINK_KINDS:
+        touching = (
+            filter(row.is_touched_by, change.changed.values()) if Service in row.reads else ()
+        )
+        namespaces = sorted({changed.name.namespace for changed in touching})
+        if namespaces and (broken := _broken_links(row, change.after, namespaces)):
+            were_broken = _broken_links(row, change.before, namespaces)
+            for link in (broken[key] for key in broken.keys() - were_broken.keys()):
+                names = (end.object for end in (link.source, link.target) if end)
+                ends.update((name.namespace, name) for name in names)
+    for namespace, name in sorted(ends.items()):
+        for row in (row for row in LINK_KINDS if Service in row.reads):
+            scope = None if row.crosses_namespaces else namespace or None
+            yield from (NeededKind(name, kind, scope) for kind in row.reads)
+
+
+def _broken_links(
+    row: LinkKind, cluster: LinkedCluster, namespaces: Collection[str]
+) -> dict[Hashable, Link]:
+    links = row.find(cluster, namespaces)
+    return {link.key: link for link in links if link.state is LinkState.BROKEN}
 
 
 def _was_read(need: NeededKind, cluster: Snapshot) -> bool:
