@@ -16,8 +16,9 @@ from kschedx.base.errors import EXIT_FINDING, EXIT_INPUT_UNUSABLE
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, join_all, printable
 from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.risk import ChangeOutcome, Issue, Verdict
+from kschedx.changes.verdicts.risk import ChangeOutcome, Issue, RiskCode, Verdict
 from kschedx.findings.accept import Acceptance, accept_values_for, is_accepted, without_accepted
+from kschedx.findings.rules import is_stuck_or_unsafe
 
 
 class FailOn(StrEnum):
@@ -127,7 +128,12 @@ class Strictness(Record):
         unaccepted = without_accepted(failing or Assessment(), self.accepted)
         is_mistake = any(edit.corrects_misspelling for fix in first_fixes for edit in fix.edits)
         is_mild = unaccepted.verdict in (Verdict.CAUTION, Verdict.NOT_CHECKED)
-        if unaccepted.verdict is not Verdict.UNSAFE and (is_mistake or not is_mild):
+        # A probe on a port that is not declared may work, and only the user can know that.
+        may_be_stuck_by_link = (
+            unaccepted.verdict is Verdict.STUCK and unaccepted.risks[0].code is RiskCode.BROKEN_LINK
+        )
+        can_be_meant = unaccepted.verdict is Verdict.UNSAFE or may_be_stuck_by_link
+        if not can_be_meant and (is_mistake or not is_mild):
             return
         values = accept_values_for(self._issues_to_accept(unaccepted))
         options = shlex.join(
@@ -142,7 +148,7 @@ class Strictness(Record):
         """Return the issues that make the command fail, out of an assessment that does so."""
         if self.risk or self.level is FailOn.WARNING:
             return failing.issues
-        issues: list[Issue] = [risk for risk in failing.risks if risk.verdict is Verdict.UNSAFE]
+        issues: list[Issue] = list(filter(is_stuck_or_unsafe, failing.risks))
         if self.level is FailOn.NOT_CHECKED:
             issues += failing.doubts
         return issues or failing.issues

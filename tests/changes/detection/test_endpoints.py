@@ -67,11 +67,11 @@ def test_it_is_unsafe_and_fix_1_makes_both_sides_agree(case, cluster, tmp_path):
 @pytest.mark.parametrize(
     "items",
     [
-        [service(9999)],
+        [service(8080)],
         [merged(app(), LABELS, {"version": "2"})],
         [merged(app(), ["spec", "replicas"], 2), service()],
     ],
-    ids=["an undeclared number", "one more label", "more replicas"],
+    ids=["the number of the port", "one more label", "more replicas"],
 )
 def test_a_service_that_keeps_its_pods_is_ok(items, cluster, tmp_path):
     for report in both_reports(tmp_path, *items, cluster=cluster):

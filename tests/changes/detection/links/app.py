@@ -128,6 +128,9 @@ def deployed(text):
         stored = merged(
             stored, ["metadata", "annotations"], item["metadata"].get("annotations", {})
         )
+        if item["kind"] == "Service":  # the API server's defaults
+            ports = [{"protocol": "TCP", **port} for port in item["spec"].get("ports", ())]
+            stored |= {"spec": {"type": "ClusterIP", **item["spec"], "ports": ports}}
         has_pods = item["kind"] in ("Deployment", "StatefulSet", "DaemonSet")
         objects += _with_pods(stored, ready) if has_pods else [stored]
     return objects

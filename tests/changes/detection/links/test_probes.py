@@ -132,3 +132,14 @@ def test_no_assumption_promises_old_pods_that_the_service_has_left(tmp_path):
     (workload, *_) = assessment_of(*command)["assumptions"]
 
     assert f"{workload['ifNot']}." == f"If not, the rollout stops, and {LEFT}"
+
+
+def test_the_hint_accepts_a_probe_that_works_all_the_same(tmp_path):
+    command = Case(PORT, BY_NAME, LIVE).commands(tmp_path)["try"]
+    command = "try", "--no-fixes", *command[1:]
+
+    answer = ask(*command)
+
+    assert answer.code == 1
+    assert "add --accept broken-link=Deployment/shop/store" in answer.err
+    assert ask("try", "--accept", "broken-link=Deployment/shop/store", *command[1:]).code == 0
