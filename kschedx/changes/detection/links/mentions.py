@@ -78,6 +78,6 @@ def is_mentioned(number: int, pods: PodSource, cluster: LinkedCluster) -> bool |
 
 def unread_settings_doubt(changed: ObjectName, clause: str, workload: ObjectName) -> Doubt:
     """Return the doubt that a link may break. `clause` says what then happens."""
-    why = f"the input does not show all ports that the probes and settings of {workload} name"
+    why = f"it is not known which ports the probes and settings of {workload} name"
     origin = RiskOrigin(changed, clause, why, about=f"ports of {workload}")
     return Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
