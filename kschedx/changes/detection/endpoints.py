@@ -9,7 +9,7 @@ Upstream: endpointslice/utils.go getEndpointPorts, FindPort (v1.35.4). A port wi
 although no container declares it.
 """
 
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from typing import Final, NamedTuple
 
 from kschedx.base.record import Record, cached_property, replace
@@ -33,6 +33,7 @@ from kschedx.model.cluster.workloads.ownership import (
     template_of,
 )
 from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.live_pod import LivePod
 
 _FIRST_MINOR_WITH_SIDECAR_PORTS: Final = 33
@@ -58,15 +59,37 @@ class Endpoints(Record, dict=True):
 
     change: ChangeResult
 
-    def pods_after_rollouts(self, namespace: str) -> list[Backend]:
-        """Return the pods of a namespace as they would be if every rollout completed."""
-        return [self._successor(name, live.pod) for name, live in self._active_pods(namespace)]
+    @cached_property
+    def _pods_by_namespace(self) -> dict[tuple[str, bool], list[Backend]]:
+        return {}
 
-    def final_pods(self, namespace: str) -> list[Backend]:
+    def pods_in(self, namespace: str, *, is_rolled_out: bool = False) -> list[Backend]:
         """Return the pods of a namespace at the end of the change, where rollouts may be stuck.
 
-        If a workload does not get all its pods but has Ready ones, only those count.
+        With `is_rolled_out`, return them as they would be if every rollout completed.
         """
+        key = namespace, is_rolled_out
+        if key not in self._pods_by_namespace:
+            find = self._pods_after_rollouts if is_rolled_out else self._final_pods
+            self._pods_by_namespace[key] = find(namespace)
+        return self._pods_by_namespace[key]
+
+    def pods_in_reach(self, service: Service, *, is_rolled_out: bool = False) -> list[Backend]:
+        """Return `pods_in` a Service's namespace, with the labels that real ones would have."""
+        old = self.change.before.get(Service, key_of(service)) or service
+        pods = self.pods_in(service.namespace, is_rolled_out=is_rolled_out)
+        return self._with_kept_labels(pods, old, service)
+
+    def selected_by(self, service: Service, *, is_rolled_out: bool = False) -> list[Backend]:
+        """Return the pods that a Service selects after the change."""
+        pods = self.pods_in_reach(service, is_rolled_out=is_rolled_out)
+        return [backend for backend in pods if selects(service, backend.pod)]
+
+    def _pods_after_rollouts(self, namespace: str) -> list[Backend]:
+        return [self._successor(name, live.pod) for name, live in self._active_pods(namespace)]
+
+    def _final_pods(self, namespace: str) -> list[Backend]:
+        """Return the pods at the end. Of a workload that lacks some, only Ready ones count."""
         pods = self._active_pods(namespace)
         partly_ready = {
             name for name, live in pods if live.ready and name in self.change.workloads_lacking_pods
@@ -152,7 +175,7 @@ class Endpoints(Record, dict=True):
         owner = store.workloads.get(live.owner)
         return owner is not None and not may_match(owner.selector, live.pod.labels)
 
-    def with_kept_labels(self, pods: list[Backend], old: Service, new: Service) -> list[Backend]:
+    def _with_kept_labels(self, pods: list[Backend], old: Service, new: Service) -> list[Backend]:
         """Return simulated pods with the labels that they would inherit in a real cluster.
 
         The labels come from a real pod of the same workload that the Service's `old` or `new`
@@ -228,36 +251,39 @@ class Endpoints(Record, dict=True):
         annotations = value_at(document, "metadata.annotations") or {}
         return document is not None and rollable.service_annotation not in annotations
 
-    def named_ports(self, spec: PodSpec) -> dict[str, int]:
-        """Return the numbers of the ports that a targetPort can name, by their `port_key`."""
-        return {key: ports[0].number for key, ports in self.declared_ports(spec).items()}
+    @property
+    def minor(self) -> int:
+        """The minor release of the cluster, which decides whether ports of sidecars count."""
+        return self.change.control_plane.server.minor
 
-    def declared_ports(self, spec: PodSpec) -> dict[str, list[DeclaredPort]]:
-        """Return all ports that have each `port_key`. A targetPort leads to the first of them."""
-        containers = list(spec.containers)
-        if self.change.control_plane.server.minor >= _FIRST_MINOR_WITH_SIDECAR_PORTS:
-            containers += (
-                init_container
-                for init_container in spec.init_containers
-                if init_container.restartable
-            )
-        ports: dict[str, list[DeclaredPort]] = {}
-        for container in containers:
-            for port in container.ports:
-                if port.name:
-                    declared = DeclaredPort(container.name, port.container_port)
-                    ports.setdefault(port_key(port.name, port.protocol), []).append(declared)
-        return ports
+    def lost_ports(
+        self, old: Service, new: Service, served: Sequence[Pod], pods: Iterable[Pod]
+    ) -> list[ServicePort]:
+        """Return a Service's ports that worked before, and whose named targetPort `pods` lack.
 
-    def unresolved_ports(self, service: Service, specs: Iterable[PodSpec]) -> list[ServicePort]:
-        """Return the Service's ports whose targetPort is a name that none of the `specs` has."""
-        names = {name for spec in specs for name in self.named_ports(spec)}
-        named = (port for port in service.spec.ports if isinstance(port.target_port, str))
+        `served` are the pods that the `old` Service selected.
+        """
+        lacking = unresolved_ports(new, (pod.spec for pod in pods), self.minor)
+        if not lacking or any(self.has_unknown_ports(self.workload_of(pod)) for pod in served):
+            return []
+        old_specs = (pod.spec for pod in served)
+        broken_before = {port.port for port in unresolved_ports(old, old_specs, self.minor)}
+        # A port of an injected sidecar is in no template, but the new pods will have it too.
+        injected = self._injected_ports(served[0])
         return [
             port
-            for port in named
-            if port.target_port and port_key(port.target_port, port.protocol) not in names
+            for port in lacking
+            if port.port not in broken_before
+            and port_key(port.target_port, port.protocol) not in injected
         ]
+
+    def relabelled_pods(self) -> Iterator[Pod]:
+        """Yield the existing pods whose labels a request changes."""
+        for write in self.change.writes:
+            old = write.before.typed_object
+            new = write.after.typed_object
+            if isinstance(old, Pod) and isinstance(new, Pod) and old.labels != new.labels:
+                yield old
 
     def has_unknown_ports(self, workload: ObjectName) -> bool:
         """Return whether an operator writes the workload's containers, and no real pod shows them.
@@ -272,14 +298,46 @@ class Endpoints(Record, dict=True):
         )
         return bool(self.change.before.invented_node_count) and has_rules
 
-    def injected_ports(self, pod: Pod) -> Set[str]:
+    def _injected_ports(self, pod: Pod) -> Set[str]:
         """Return the `port_key`s of a real pod's injected containers, which its template lacks."""
         controller = next(iter(controller_chain(pod, self.change.before)), None)
         if controller is None:
             return frozenset()
         in_template = {container.name for container in containers_of(controller.template.spec)}
         injected = tuple(c for c in containers_of(pod.spec) if c.name not in in_template)
-        return self.named_ports(PodSpec(containers=injected)).keys()
+        return named_ports(PodSpec(containers=injected), self.minor).keys()
+
+
+def named_ports(spec: PodSpec, minor: int) -> dict[str, int]:
+    """Return the numbers of the ports that a targetPort can name, by their `port_key`."""
+    return {key: ports[0].number for key, ports in ports_by_key(spec, minor).items()}
+
+
+def ports_by_key(spec: PodSpec, minor: int) -> dict[str, list[DeclaredPort]]:
+    """Return all ports that have each `port_key`. A targetPort leads to the first of them."""
+    containers = list(spec.containers)
+    if minor >= _FIRST_MINOR_WITH_SIDECAR_PORTS:
+        containers += (
+            init_container for init_container in spec.init_containers if init_container.restartable
+        )
+    ports: dict[str, list[DeclaredPort]] = {}
+    for container in containers:
+        for port in container.ports:
+            if port.name:
+                declared = DeclaredPort(container.name, port.container_port)
+                ports.setdefault(port_key(port.name, port.protocol), []).append(declared)
+    return ports
+
+
+def unresolved_ports(service: Service, specs: Iterable[PodSpec], minor: int) -> list[ServicePort]:
+    """Return the Service's ports whose targetPort is a name that none of the `specs` has."""
+    names = {name for spec in specs for name in named_ports(spec, minor)}
+    named = (port for port in service.spec.ports if isinstance(port.target_port, str))
+    return [
+        port
+        for port in named
+        if port.target_port and port_key(port.target_port, port.protocol) not in names
+    ]
 
 
 def port_key(name: object, protocol: str) -> str:

@@ -71,3 +71,8 @@ class ServiceSpec(Struct, frozen=True):
 
 class Service(Object, frozen=True, kw_only=True):
     spec: ServiceSpec = ServiceSpec()
+
+    @property
+    def has_endpoints(self) -> bool:
+        """Whether Kubernetes keeps the endpoints of the Service up to date."""
+        return bool(self.spec.selector) and self.spec.type != "ExternalName"

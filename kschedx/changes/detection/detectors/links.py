@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
     """Yield a risk for each link that the change breaks."""
-    if not (change.writes or change.untracked_deletions):
+    if not (change.writes or change.untracked_deletions or change.targets):
         return
     # Imported here, because a drain or a failure writes no object.
     from kschedx.changes.detection.links.change import LinkedChange

@@ -57,7 +57,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     held.detect,  # a rollout stops on purpose
     deadline.detect,  # a time limit is exceeded
     doubts.detect,  # something was not read, or is not simulated
-    traffic.detect,  # a Service no longer leads to its pods
+    traffic.detect,  # a Service may lose its pods, or loses them for a time
     links.detect,  # a port, a name or a selector no longer agrees with another object
     no_rollout.detect,  # the next rollout would get stuck
     blocks_drain.detect,  # a disruption budget would block later drains

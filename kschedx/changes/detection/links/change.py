@@ -9,9 +9,11 @@ from typing import Final, Self
 
 from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.link_ends import changes_by_writes, typed_link_end
+from kschedx.changes.deploy.target import CHANGED
+from kschedx.changes.detection.endpoints import Endpoints
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.model.api.core import Namespace
+from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_links import PodLinks
@@ -127,6 +129,16 @@ def changed_objects(writes: Iterable[Write], before: Snapshot) -> dict[ObjectNam
     return {name: changed for name, changed in versions.items() if changed.old != changed.new}
 
 
+def _rolled_out_without_write(result: ChangeResult) -> dict[ObjectName, ChangedObject]:
+    """Return the workloads that get new pods in another way, as when Reloader restarts them."""
+    written = {write.name for write in result.writes}
+    return {
+        target.shown_name: ChangedObject(target.before, target.item)
+        for target in result.targets
+        if target.difference == CHANGED and target.shown_name not in written
+    }
+
+
 def _with_last_applied_ends(result: ChangeResult) -> Snapshot:
     """Return the cluster before a change, with the ends of links that only old manifests show.
 
@@ -171,13 +183,12 @@ class LinkedChange(Record, dict=True):
     @classmethod
     def of(cls, result: ChangeResult) -> Self:
         start = _with_last_applied_ends(result)
-        return cls(
-            result, changed_objects(result.writes, start) | _changed_link_ends(result, start), start
-        )
+        changed = changed_objects(result.writes, start) | _changed_link_ends(result, start)
+        return cls(result, changed | _rolled_out_without_write(result), start)
 
     @cached_property
     def before(self) -> LinkedCluster:
-        return LinkedCluster(self.start, self.result.before)
+        return LinkedCluster(self.start, self.result.before, minor=self.endpoints.minor)
 
     @cached_property
     def during(self) -> LinkedCluster:
@@ -190,6 +201,32 @@ class LinkedChange(Record, dict=True):
     def after(self) -> LinkedCluster:
         """The cluster when all is written, and every rollout has completed."""
         return self._with(self.changed.values())
+
+    @cached_property
+    def endpoints(self) -> Endpoints:
+        return Endpoints(self.result)
+
+    @cached_property
+    def simulated(self) -> LinkedCluster:
+        """The cluster as the simulation leaves it, with the old pods of stuck rollouts."""
+        return self._as_simulated(is_rolled_out=False)
+
+    @cached_property
+    def unblocked(self) -> LinkedCluster:
+        """The `simulated` cluster, once its stuck rollouts have completed too."""
+        is_stuck = bool(self.endpoints.stuck_workloads)
+        return self._as_simulated(is_rolled_out=True) if is_stuck else self.simulated
+
+    def _as_simulated(self, *, is_rolled_out: bool) -> LinkedCluster:
+        endpoints = self.endpoints
+
+        def pods_behind(service: Service) -> list[Pod]:
+            return [pod for _, pod in endpoints.selected_by(service, is_rolled_out=is_rolled_out)]
+
+        snapshot = self.result.world.snapshot
+        return LinkedCluster(
+            snapshot, self.result.before, minor=endpoints.minor, simulated_pods=pods_behind
+        )
 
     @cached_property
     def written(self) -> Collection[ObjectName]:

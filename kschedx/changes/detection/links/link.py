@@ -80,6 +80,10 @@ class Moment(Enum):
     AFTER = auto()
     DURING = auto()
     """While the workloads still have their old pods."""
+    SIMULATED = auto()
+    """At the end of the simulation, in which a rollout may be stuck."""
+    UNBLOCKED = auto()
+    """After the simulation, once the stuck rollouts have completed too."""
 
 
 class LinkCode(StrEnum):
@@ -96,6 +100,7 @@ class LinkCode(StrEnum):
     POD_MONITOR = "pod-monitor"
     ROLE_BINDING = "role-binding"
     SERVICE_MONITOR = "service-monitor"
+    SERVICE_PODS = "service-pods"
     MOVED_PORT = "moved-port"
     MOVED_TARGET_PORT = "moved-target-port"
     POLICY_ADDRESS = "policy-address"

@@ -31,7 +31,6 @@ from kschedx.changes.detection.links.pod_ports import (
 from kschedx.changes.detection.links.service_ports import (
     changed_services,
     describe_lost_traffic,
-    has_endpoints,
     services_of,
     target_of,
 )
@@ -183,7 +182,9 @@ def _repairs(
     before = change.before.pod_source(pods.key)
     was = before and declared_port(before.spec, old_number)
     target = moved.name if was and moved.name and was.name == moved.name else moved.number
-    for service in filter(has_endpoints, change.after.objects(Service, pods.name.namespace)):
+    for service in change.after.objects(Service, pods.name.namespace):
+        if not service.has_endpoints:
+            continue
         if service.spec.selector.items() <= pods.labels.items():
             ports = [
                 port

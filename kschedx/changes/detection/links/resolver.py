@@ -5,7 +5,7 @@ that was broken already is not the fault of the change. `table.py` lists the kin
 """
 
 from collections.abc import Hashable, Iterator, Mapping
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.changes.detection.links.change import LinkedChange
@@ -22,9 +22,7 @@ from kschedx.changes.detection.links.table import LINK_KINDS
 from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.wording.references import ObjectName
-
-VERSION_LABELS: Final = ("app.kubernetes.io/version", "chart", "helm.sh/chart")
-"""The labels that change with each release. No object that is unread is assumed to select them."""
+from kschedx.model.ecosystem.version_labels import VERSION_LABELS
 
 
 class Breakage(NamedTuple):
@@ -71,8 +69,7 @@ def links_broken_by(change: LinkedChange) -> Iterator[Breakage]:
         namespaces = frozenset(changed.name.namespace for changed in touching)
         if not namespaces:
             continue
-        later = change.during if kind.moment is Moment.DURING else change.after
-        for link in resolve(kind, later, namespaces).values():
+        for link in resolve(kind, _state_at(kind.moment, change), namespaces).values():
             explain = kind.explain if link.state is LinkState.BROKEN else kind.explain_unknown
             if link.state is LinkState.HOLDS or explain is None:
                 continue
@@ -81,6 +78,18 @@ def links_broken_by(change: LinkedChange) -> Iterator[Breakage]:
                 continue
             if explanation := explain(old, link, change):
                 yield Breakage(kind, link, explanation)
+
+
+def _state_at(moment: Moment, change: LinkedChange) -> LinkedCluster:
+    match moment:
+        case Moment.AFTER:
+            return change.after
+        case Moment.DURING:
+            return change.during
+        case Moment.SIMULATED:
+            return change.simulated
+        case Moment.UNBLOCKED:
+            return change.unblocked
 
 
 def links_broken_in(cluster: LinkedCluster) -> Iterator[tuple[LinkKind, Link]]:

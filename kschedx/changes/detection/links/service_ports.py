@@ -14,11 +14,6 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
-def has_endpoints(service: Service) -> bool:
-    """Return whether Kubernetes keeps the endpoints of a Service up to date."""
-    return bool(service.spec.selector) and service.spec.type != "ExternalName"
-
-
 def target_of(port: ServicePort) -> int | str:
     """Return the targetPort, which defaults to the port itself."""
     return port.target_port or port.port
@@ -45,7 +40,7 @@ def services_of(pod: Pod, cluster: Snapshot) -> list[Service]:
     """Return the Services that select a pod."""
     services = cluster.in_namespace(Service, pod.namespace)
     ordered = (services[key] for key in sorted(services))
-    return [service for service in ordered if has_endpoints(service) and selects(service, pod)]
+    return [service for service in ordered if service.has_endpoints and selects(service, pod)]
 
 
 def changed_services(before: Snapshot, after: Snapshot) -> dict[str, Service | None]:
@@ -63,7 +58,7 @@ def describe_lost_traffic(
     for old in services_of(pod, before):
         new = changed.get(key_of(old), old)
         clause = f"{ObjectName.of(old)} no longer reaches the old pods"
-        if new is None or not (has_endpoints(new) and selects(new, pod)):
+        if new is None or not (new.has_endpoints and selects(new, pod)):
             return clause
         if lost_port := _lost_port(old, new, pod):
             return f"{clause} on port {lost_port}"

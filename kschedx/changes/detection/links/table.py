@@ -18,6 +18,7 @@ from kschedx.changes.detection.links import (
     network_policies,
     probes,
     routes,
+    services,
     target_ports,
 )
 from kschedx.changes.detection.links.link import LinkCode, LinkKind, Moment
@@ -31,6 +32,27 @@ from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.routes import GRPCRoute, HTTPRoute, Ingress
 
 LINK_KINDS: Final[Sequence[LinkKind]] = (
+    # A Service's selector and named targetPorts to pods. Its risk has the code `no-endpoints`, and
+    # `detectors/traffic.py` says if Services were not read.
+    LinkKind(
+        code=LinkCode.SERVICE_PODS,
+        verdict=Verdict.UNSAFE,
+        is_touched_by=services.is_touched_by,
+        reads=(),
+        find=services.find_links,
+        explain=services.explain,
+        moment=Moment.SIMULATED,
+    ),
+    # The same, if the old pods of a stuck rollout hide the loss. That is a doubt.
+    LinkKind(
+        code=LinkCode.SERVICE_PODS,
+        verdict=Verdict.NOT_CHECKED,
+        is_touched_by=services.is_touched_by,
+        reads=(),
+        find=services.find_links,
+        explain=services.explain_later_loss,
+        moment=Moment.UNBLOCKED,
+    ),
     # A route to the port of a Service.
     LinkKind(
         code=LinkCode.ROUTE_PORT,

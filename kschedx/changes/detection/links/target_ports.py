@@ -18,7 +18,7 @@ from kschedx.changes.detection.links.pod_ports import (
     declared_ports,
     moved_port,
 )
-from kschedx.changes.detection.links.service_ports import has_endpoints, same_port_in, target_of
+from kschedx.changes.detection.links.service_ports import same_port_in, target_of
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.changes.verdicts.risk import Doubt, Verdict
@@ -62,7 +62,9 @@ def moves_either_end(changed: ChangedObject) -> bool:
 def find_links(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[Link]:
     """Yield a link for each numeric targetPort and each workload that its Service selects."""
     for namespace in namespaces:
-        for service in filter(has_endpoints, cluster.objects(Service, namespace)):
+        for service in cluster.objects(Service, namespace):
+            if not service.has_endpoints:
+                continue
             for pods in _selected(service, cluster):
                 for port in service.spec.ports:
                     if isinstance(number := target_of(port), int):
@@ -118,7 +120,7 @@ def _ends_of(link: Link, change: LinkedChange) -> _Ends | None:
     old = change.before.get(Service, key.service.namespace, key.service.name)
     new = change.after.get(Service, key.service.namespace, key.service.name)
     pods = change.after.pod_source(key.pods)
-    if not (old and new and pods and has_endpoints(old)):
+    if not (old and new and pods and old.has_endpoints):
         return None
     old_pods = _predecessor(pods, _selected(old, change.before), _selected(new, change.after))
     ports = [
