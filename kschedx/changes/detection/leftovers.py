@@ -1,8 +1,9 @@
 """Writes the notes on what stays behind when a script deletes objects.
 
 After `kubectl delete statefulset db`, a note says that its claims stay, with their data. After the
-deletion of a Service, Secret or ConfigMap, a note says which Ingresses still refer to it, or that
-no workload or Ingress needs it. The latter is only said if the relevant kinds were read.
+deletion of a Service, Secret or ConfigMap, a note says that no workload or Ingress needs it, if
+those kinds were read. An Ingress that loses its Secret gets a note too, as it then serves another
+certificate. One that loses its Service is a broken link, which `links/routes.py` reports.
 """
 
 from collections import Counter
@@ -12,7 +13,7 @@ from typing import Final
 from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.model.api.core import Namespace, ServiceAccount
+from kschedx.model.api.core import Namespace, Service, ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.routes import Ingress
@@ -66,17 +67,20 @@ def _reference_notes(deleted: Sequence[ObjectName], result: ChangeResult) -> Ite
     # The deleted Services and Secrets, which an Ingress may name.
     routed = [name for name in deleted if name.kind in _NAMED_BY_INGRESS]
     references = dict(_ingress_references(result.world.snapshot)) if routed else {}
-    ingresses = [ingress for ingress, names in references.items() if not names.isdisjoint(routed)]
-    if ingresses:
-        referenced = {name for ingress in ingresses for name in references[ingress]}
-        used = [name for name in routed if name in referenced]
-        subject = join_few_names(list(map(str, ingresses)))
+    referenced = {name for names in references.values() for name in names}
+    used = [name for name in routed if name in referenced]
+    if secrets := [name for name in used if name.kind != Service.kind_name]:
+        ingresses = [str(each) for each in references if not references[each].isdisjoint(secrets)]
         verb = inflect(len(ingresses), "refers", "refer")
-        yield f"{subject} still {verb} to {_describe_deleted(used)}"
-    elif routed and all(result.before.was_read(Ingress, name.namespace) for name in routed):
+        yield f"{join_few_names(ingresses)} still {verb} to {_describe_deleted(secrets)}"
+    were_read = all(result.before.was_read(Ingress, name.namespace) for name in routed)
+    if routed and were_read and not used:
         unused_clauses.append(f"no remaining Ingress refers to {_describe_deleted(routed)}")
     if unused_clauses:
-        yield f"{', and '.join(unused_clauses)}. Other clients are not checked"
+        # The table of links has the other clients of a Service that objects show.
+        has_service = not used and any(name.kind == Service.kind_name for name in routed)
+        clients = "Clients that no object shows" if has_service else "Other clients"
+        yield f"{', and '.join(unused_clauses)}. {clients} are not checked"
 
 
 def _describe_deleted(names: Sequence[ObjectName]) -> str:

@@ -82,7 +82,10 @@ def test_that_nothing_needs_a_secret_is_said_only_if_it_is_known(tried, objects,
 def test_a_deletion_says_whether_an_ingress_still_refers_to_a_service(tried):
     script = "kubectl delete sts/db svc/db"
 
-    assert "Ingress app/front still refers to Service" in tried([*DB, SERVICE, INGRESS], script)
+    out = tried([*DB, SERVICE, INGRESS], script)
+
+    assert "Ingress app/front would send to Service app/db" in out
+    assert "refers to" not in out
     assert "no remaining Ingress" in tried([*DB, SERVICE, INGRESS], f"{script} ingress/front")
     assert "no remaining Ingress" in tried([*DB, SERVICE], script)
     assert "Ingress" not in tried([*DB, SERVICE], script, options=())

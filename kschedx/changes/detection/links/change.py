@@ -188,7 +188,7 @@ class LinkedChange(Record, dict=True):
 
     @cached_property
     def before(self) -> LinkedCluster:
-        return LinkedCluster(self.start, self.result.before, minor=self.endpoints.minor)
+        return LinkedCluster(self.start, self.result.before)
 
     @cached_property
     def during(self) -> LinkedCluster:

@@ -28,7 +28,7 @@ from kschedx.changes.detection.links.policy_rules import (
     any_of,
     may_contain_pods,
 )
-from kschedx.changes.detection.links.service_ports import has_endpoints, target_of
+from kschedx.changes.detection.links.service_ports import target_of
 from kschedx.model.api.core import HEADLESS, Namespace, Service, ServicePort
 from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.network_policies import NetworkPolicy, NetworkPolicyPeer
@@ -130,7 +130,7 @@ def _to_service(
 ) -> Iterator[Connection]:
     """Yield a connection for each workload behind a Service, through one of these ports."""
     selector = service.spec.selector
-    if not (ports and has_endpoints(service)):
+    if not (ports and service.has_endpoints):
         return
     sources = cluster.selected_by(service.namespace, selector)
     servers: list[tuple[ObjectName | None, Pods]] = [

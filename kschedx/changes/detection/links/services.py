@@ -144,10 +144,11 @@ class _KeptService(Record, dict=True):
     def is_broken_already(self) -> bool:
         """Whether the Service lacks pods or a port even while the stuck rollouts wait."""
         selected = self.endpoints.selected_by(self.new)
+        return not selected or bool(self._lost_ports(selected))
+
+    def _lost_ports(self, selected: Sequence[Backend]) -> list[ServicePort]:
         pods = (backend.pod for backend in selected)
-        return not selected or bool(
-            self.endpoints.lost_ports(self.old, self.new, self.served, pods)
-        )
+        return self.endpoints.lost_ports(self.old, self.new, self.served, pods)
 
     def explain(self, key: _Key, *, is_rolled_out: bool) -> Issue | None:
         """Return the issue of one broken link of the Service; None if it does no harm."""
@@ -156,11 +157,9 @@ class _KeptService(Record, dict=True):
             pods = endpoints.pods_in_reach(self.new, is_rolled_out=is_rolled_out)
             return self._explain_no_pods(pods)
         selected = endpoints.selected_by(self.new, is_rolled_out=is_rolled_out)
-        port = next(
-            p for p in self.new.spec.ports if (p.port, p.protocol) == (key.port, key.protocol)
-        )
-        lost = endpoints.lost_ports(self.old, self.new, self.served, (pod for _, pod in selected))
-        if lost:  # a Service gets one risk, for its first lost port
+        ports = {(port.port, port.protocol): port for port in self.new.spec.ports}
+        port = ports[key.port, key.protocol]
+        if lost := self._lost_ports(selected):  # a Service gets one risk, for its first lost port
             return self._explain_lost_port(port, selected[0]) if port is lost[0] else None
         return self._explain_taken_port(port, selected) if key.container else None
 
