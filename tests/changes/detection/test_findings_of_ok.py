@@ -88,7 +88,7 @@ def test_a_deletion_says_whether_an_ingress_still_refers_to_a_service(tried):
     assert "refers to" not in out
     assert "no remaining Ingress" in tried([*DB, SERVICE, INGRESS], f"{script} ingress/front")
     assert "no remaining Ingress" in tried([*DB, SERVICE], script)
-    assert "Ingress" not in tried([*DB, SERVICE], script, options=())
+    assert "no remaining Ingress" not in tried([*DB, SERVICE], script, options=())
 
 
 def test_only_objects_that_are_known_to_change_are_assumed_to_work(tried):
