@@ -5,7 +5,7 @@ a target such as "70% of cpu" is relative to. Only the HPA's events then show th
 """
 
 from collections.abc import Collection, Iterator, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import inflect, noun_and_names
@@ -15,8 +15,9 @@ from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
 from kschedx.changes.detection.links.selectors import has_name_of
 from kschedx.changes.detection.suspects import in_pod
-from kschedx.changes.verdicts.origin import SuspectField
+from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.pod import Container, Pod, PodTemplate
 from kschedx.model.api.policy import LimitRange
@@ -37,6 +38,10 @@ from kschedx.model.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.field_path import Where
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS
+from kschedx.model.snapshot.snapshot import key_of
+
+_V1_METRICS: Final = "autoscaling.alpha.kubernetes.io/metrics"
+"""The annotation in which autoscaling/v1 has its other metrics, which are not read."""
 
 
 class _RequestKey(NamedTuple):
@@ -205,31 +210,54 @@ def find_request_links(cluster: LinkedCluster, namespaces: Collection[str]) -> I
     for namespace in namespaces:
         for scaler in cluster.objects(HorizontalPodAutoscaler, namespace):
             workload = _workload_of(scaler, cluster)
-            targets = _targets_of(scaler, cluster)
-            if workload is None or not (targets and workload.replicas):
+            if workload is None or not workload.replicas:
                 continue
-            pod = _next_pod(workload, cluster)
             name = ObjectName.of(scaler)
-            for target in targets:
+            end = LinkEnd(ObjectName.of(workload))
+            if _lacks_metrics(scaler, cluster):
+                yield Link(name, LinkEnd(name), end, LinkState.UNKNOWN)
+            for target in _targets_of(scaler, cluster):
+                pod = _next_pod(workload, cluster)
                 holds = measured_containers(pod, target) and not _lacking(pod, target)
                 yield Link(
-                    _RequestKey(name, ObjectName.of(workload), target),
+                    _RequestKey(name, end.object, target),
                     LinkEnd(name, SuspectField(("spec", "metrics")), target.resource),
-                    LinkEnd(ObjectName.of(workload)),
+                    end,
                     LinkState.HOLDS if holds else LinkState.BROKEN,
                 )
 
 
 def _targets_of(scaler: HorizontalPodAutoscaler, cluster: LinkedCluster) -> list[UtilizationTarget]:
-    if scaler.spec.metrics or scaler.spec.target_cpu_percent:
+    """Return the known utilization targets of an HPA, which may be the default one."""
+    if scaler.spec.metrics or scaler.spec.target_cpu_percent or _lacks_metrics(scaler, cluster):
         return utilization_targets(scaler)
-    # An older snapshot lacks the metrics, and autoscaling/v1 may have them in an annotation.
-    stored = cluster.running.get(HorizontalPodAutoscaler, f"{scaler.namespace}/{scaler.name}")
-    is_from_snapshot = stored is not None and not (
-        cluster.running.invented_node_count or cluster.running.original_as_read(stored)
+    return [] if _V1_METRICS in scaler.metadata.annotations else [DEFAULT_TARGET]
+
+
+def _lacks_metrics(scaler: HorizontalPodAutoscaler, cluster: LinkedCluster) -> bool:
+    """Return whether an HPA is from an older snapshot, which lacks its metrics or a container."""
+    spec = scaler.spec
+    if spec.metrics or spec.target_cpu_percent:
+        by_container = filter(None, (metric.container_resource for metric in spec.metrics))
+        return not all(source.container for source in by_container)
+    running = cluster.running
+    stored = running.get(HorizontalPodAutoscaler, key_of(scaler))
+    return stored is not None and not (
+        running.invented_node_count or running.original_as_read(stored)
     )
-    has_annotation = "autoscaling.alpha.kubernetes.io/metrics" in scaler.metadata.annotations
-    return [] if is_from_snapshot or has_annotation else [DEFAULT_TARGET]
+
+
+def explain_unread_metrics(old: Link | None, new: Link, change: LinkedChange) -> Doubt | None:
+    """Doubt a workload that loses a request, if it is not known whether its HPA needs that."""
+    assert new.target is not None
+    workload = new.target.object
+    changed = change.changed.get(workload)
+    if changed is None or not touches_request_links(changed):
+        return None
+    scaler = new.source.object
+    headline = f"{scaler} may need a request that {workload} loses"
+    origin = RiskOrigin(workload, headline, "the input lacks its metrics", about=str(scaler))
+    return Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
 
 
 def _next_pod(workload: Workload, cluster: LinkedCluster) -> Pod:

@@ -172,6 +172,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         reads=(HorizontalPodAutoscaler,),
         find=autoscalers.find_request_links,
         explain=autoscalers.explain_missing_request,
+        explain_unknown=autoscalers.explain_unread_metrics,
     ),
     # An address in a variable or an argument to a Service.
     LinkKind(

@@ -12,6 +12,7 @@ from tests.changes.detection.manifests import (
     saved,
 )
 from tests.changes.detection.recordings import merged, report_of, tried
+from tests.questions import ask
 
 LABELS = ["spec", "template", "metadata", "labels"]
 SIDECAR = {"name": "proxy", "image": "proxy:1", "restartPolicy": "Always"}
@@ -308,3 +309,73 @@ def test_kubectl_autoscale_needs_the_request_of_its_flags(flags, is_broken, tmp_
     report = tried(running(tmp_path, app(NO_CPU)), command)
 
     assert bool(messages(report, "broken-link")) is is_broken
+
+
+def snapshot_of(folder, *items):
+    file = folder / "saved.json"
+    assert ask("snapshot", *running(folder, *items), str(file)).out
+    return file
+
+
+@pytest.mark.parametrize(
+    "case",
+    [
+        "budget: the label moves",
+        "monitor: from another namespace",
+        "monitor: the pods' port is renamed",
+        "autoscaler: v1",
+        "autoscaler: that container is renamed",
+        "binding: of the cluster",
+        "claim: its mount goes",
+    ],
+)
+def test_snapshot_keeps_the_link(case, tmp_path):
+    before, written, words = CASES[case]
+    cluster = "-f", str(snapshot_of(tmp_path, *before))
+    # A snapshot does not show which fields an apply removes, so the objects are replaced.
+    command = f"kubectl replace -f {saved(tmp_path, *written)}"
+
+    assert words in messages(tried(cluster, command, "--no-fixes"), "broken-link")
+
+
+def test_snapshot_without_metrics_doubts_only_a_lost_request(tmp_path):
+    cluster = "-f", str(snapshot_of(tmp_path, app(), autoscaler()))
+
+    def doubts(item):
+        return messages(tried(cluster, f"kubectl replace -f {saved(tmp_path, item)}"), "not-read")
+
+    assert "may need a request" in doubts(app(NO_CPU))
+    assert "may need a request" not in doubts(app({"image": "app:2"}))
+
+
+@pytest.mark.parametrize(
+    ("before", "script", "words"),
+    [
+        ([CPU, limit_range(), app(NO_CPU)], "delete limitrange new", "no cpu request"),
+        ([CPU, app()], "set resources deploy/new --requests=cpu=0", ""),
+        ([CPU, app()], "delete deploy new", ""),
+        (
+            [CPU, app()],
+            "delete deploy new; kubectl -n prod create deploy renamed --image=app:2",
+            "would not scale Deployment prod/renamed",
+        ),
+        ([app(), service(), service_monitor()], "label svc new scrape-", "no label scrape"),
+        (
+            [app(), service(), service_monitor(**ELSEWHERE)],
+            "-n monitoring patch servicemonitor new --type=merge "
+            """-p '{"spec":{"namespaceSelector":null}}'""",
+            "leaves out the namespace prod",
+        ),
+        (
+            [app(), service(), service_monitor(namespaceSelector={"any": True})],
+            "label svc new scrape=shop --overwrite",
+            "scrape=shop",
+        ),
+    ],
+)
+def test_commands_break_links_as_manifests_do(before, script, words, tmp_path):
+    report = tried(running(tmp_path, *before), f"kubectl -n prod {script}", "--no-fixes")
+
+    found = messages(report, "broken-link")
+    assert words in found
+    assert bool(found) is bool(words)
