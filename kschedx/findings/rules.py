@@ -187,7 +187,7 @@ RULES: Final = (
         RiskTopic.BROKEN_LINK,
         Severity.WARNING,
         "A port, a name or a selector that no longer agrees with another object",
-        "a [link between objects](reference/verdicts.md) that the change breaks, such as a Service "
+        "a [link between objects](reference/links.md) that the change breaks, such as a Service "
         "or a probe that keeps the old port. It is an error if it is Stuck or Unsafe",
         plural_predicate="would have a broken link",
     ),
