@@ -70,11 +70,11 @@ class ChangedObject(Record):
     @property
     def old_links(self) -> PodLinks | None:
         """What the old pod spec says about links; None if there is none, or it is not known."""
-        return self.old and pod_links_of(self.old, self.cluster)
+        return None if self.old is None else pod_links_of(self.old, self.cluster)
 
     @property
     def new_links(self) -> PodLinks | None:
-        return self.new and pod_links_of(self.new, self.cluster)
+        return None if self.new is None else pod_links_of(self.new, self.cluster)
 
     @property
     def changes_pod_labels(self) -> bool:

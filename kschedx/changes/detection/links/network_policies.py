@@ -102,7 +102,7 @@ def _links(connections: Iterable[Connection], cluster: LinkedCluster) -> Iterato
             connection.server_name,
         )
         source = LinkEnd(connection.client_name)
-        target = connection.service and LinkEnd(connection.service)
+        target = LinkEnd(connection.service) if connection.service else None
         yield _ConnectionLink(
             key, source, target, _STATES[is_allowed], connection, direction, traffic
         )

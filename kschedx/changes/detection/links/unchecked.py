@@ -13,6 +13,7 @@ from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
 from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE
 from kschedx.replay.apiserver.write import Refused
@@ -26,8 +27,8 @@ def doubts_about_traffic(change: LinkedChange) -> Iterator[Doubt]:
 
 def _doubts_about_plugin_policies(change: LinkedChange) -> Iterator[Doubt]:
     """Yield a doubt for each changed policy of Cilium or Calico that selects running pods."""
-    kinds = *plugin_policies.NAMESPACED_KINDS, *plugin_policies.CLUSTER_KINDS
-    names = {kind.kind_name for kind in kinds}
+    namespaced = {kind.kind_name for kind in plugin_policies.NAMESPACED_KINDS}
+    names = namespaced | {kind.kind_name for kind in plugin_policies.CLUSTER_KINDS}
     for write in change.result.writes:
         if write.name.kind not in names or isinstance(write, Refused) or write.is_unchanged:
             continue
@@ -42,9 +43,12 @@ def _doubts_about_plugin_policies(change: LinkedChange) -> Iterator[Doubt]:
         }
         if selected:
             places = f"namespace{'s' * (len(selected) > 1)} {join_few_names(sorted(selected))}"
+            name = write.name
+            if name.kind not in namespaced:
+                name = ObjectName(name.kind, "", name.name)
             origin = RiskOrigin(
                 write.name,
-                f"{without_api_group(write.name)} may cut off running pods in {places}",
+                f"{without_api_group(name)} may cut off running pods in {places}",
                 "kschedx does not evaluate its rules",
                 about="network policy",
             )

@@ -27,7 +27,7 @@ _UNKNOWN: Final = "\x01"
 """Stands for a part of a text that a shell, a template or the kubelet still fills in."""
 
 _REFERENCE: Final = re.compile(r"\$\$|\$\(([\w.-]+)\)")
-_PLACEHOLDER: Final = re.compile(r"""\$?\{+[^{}"']*\}+|\$\([^()]*\)|\$\w+|<[\w-]+>|%[sd]|\*""")
+_PLACEHOLDER: Final = re.compile(r"""\$?\{\{?[^{}"']*\}+|\$\([^()]*\)|\$\w+|<[\w-]+>|%[sd]|\*""")
 _WORD: Final = re.compile(r"""[^\s"'`]+""")
 _USER: Final = re.compile(r"(://|^|[=,;])(?:(?!://).){0,500}@")
 """Matches a user and a password, which may contain any character, up to their "@"."""
@@ -57,8 +57,8 @@ _DEFAULT_PORTS: Final = {
     "wss": 443,
 }
 """The port of a URL that states none, by scheme."""
-_CLUSTER_DOMAINS: Final = ([], ["cluster"], ["cluster", "local"])
-_OTHER_CLUSTERS: Final = ["clusterset", "local"]
+_CLUSTER_DOMAINS: Final = ("", "cluster", "cluster.local")
+_OTHER_CLUSTERS: Final = "clusterset.local"
 """The domain of the Multi-Cluster Services API, whose Services may be in any cluster."""
 
 
@@ -154,7 +154,7 @@ def _readings(host: str, form: AddressForm) -> Iterator[ServiceAddress]:
     # Each reading has the labels before the Service's name, that name, and the namespace.
     if "svc" in labels[2:]:
         end = labels.index("svc", 2)
-        domain = labels[end + 1 :]
+        domain = ".".join(labels[end + 1 :])
         if domain == _OTHER_CLUSTERS:
             return
         # Another domain may be the cluster's own, or that of any host outside.

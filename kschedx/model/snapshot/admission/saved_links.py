@@ -52,7 +52,8 @@ def _with_saved_forms(
     source: Snapshot, saved: Snapshot
 ) -> Iterator[tuple[PodOwner | Revision, Object]]:
     """Yield each workload, and each revision that a rollback can restore, with its saved form."""
-    for kind in (*POD_OWNERS, ControllerRevision):
+    kinds: tuple[type[Object], ...] = (*POD_OWNERS, ControllerRevision)
+    for kind in kinds:
         for key, stored in saved.all(kind).items():
             is_revision = isinstance(stored, Revision) and stored.metadata.controller
             # The file has the start settings of just those revisions.
