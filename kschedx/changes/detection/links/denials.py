@@ -52,7 +52,9 @@ class Denial(Record, dict=True):
     def as_broken_link(self) -> BrokenLink:
         connection = self.connection
         reason = self._near_miss() or self._lack_of_rule()
-        policy = ObjectName.of(reason.policy)
+        # The policy that is to blame may no longer select the pods, and then blocks nothing itself.
+        blocking = reason.policy if reason.policy in self._limiting else self._limiting[0]
+        policy = ObjectName.of(blocking)
         client = _shown(connection.client_name)
         if connection.service is None:
             clause = f"{policy} would block the DNS lookups of {client}"
@@ -61,10 +63,12 @@ class Denial(Record, dict=True):
         # The value tells apart the connections of one client that one policy denies.
         server = connection.server_name or connection.service or "DNS"
         source = LinkEnd(
-            policy, SuspectField(reason.path), f"{server} {connection.port_name}".strip()
+            ObjectName.of(reason.policy),
+            SuspectField(reason.path),
+            f"{server} {connection.port_name}".strip(),
         )
         return BrokenLink(
-            (*reason.repairs, self._new_rule(reason.policy)),
+            (*reason.repairs, self._new_rule(blocking)),
             source=source,
             target=self._moved_end(),
             stayed_behind=source,

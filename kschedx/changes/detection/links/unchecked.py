@@ -11,11 +11,11 @@ from kschedx.changes.detection.links.change import LinkedChange
 from kschedx.changes.detection.links.policy_rules import Labels, Pods
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.model.api.network_policies import NetworkPolicy
+from kschedx.model.api.network_policies import CalicoPolicy, CiliumPolicy, NetworkPolicy
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
-from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE
+from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE, LINK_END_BY_NAME
 from kschedx.replay.apiserver.write import Refused
 
 
@@ -27,10 +27,11 @@ def doubts_about_traffic(change: LinkedChange) -> Iterator[Doubt]:
 
 def _doubts_about_plugin_policies(change: LinkedChange) -> Iterator[Doubt]:
     """Yield a doubt for each changed policy of Cilium or Calico that selects running pods."""
-    namespaced = {kind.kind_name for kind in plugin_policies.NAMESPACED_KINDS}
-    names = namespaced | {kind.kind_name for kind in plugin_policies.CLUSTER_KINDS}
     for write in change.result.writes:
-        if write.name.kind not in names or isinstance(write, Refused) or write.is_unchanged:
+        kind = LINK_END_BY_NAME.get(write.name.kind)
+        if kind is None or not issubclass(kind.type, CiliumPolicy | CalicoPolicy):
+            continue
+        if isinstance(write, Refused) or write.is_unchanged:
             continue
         documents = write.before.document, write.after.document
         versions = [typed_link_end(write.name, document) for document in documents]
@@ -43,13 +44,12 @@ def _doubts_about_plugin_policies(change: LinkedChange) -> Iterator[Doubt]:
         }
         if selected:
             places = f"namespace{'s' * (len(selected) > 1)} {join_few_names(sorted(selected))}"
-            name = write.name
-            if name.kind not in namespaced:
-                name = ObjectName(name.kind, "", name.name)
+            name = write.name if kind.namespaced else ObjectName(kind.kind, "", write.name.name)
+            plugin = "Cilium" if issubclass(kind.type, CiliumPolicy) else "Calico"
             origin = RiskOrigin(
                 write.name,
                 f"{without_api_group(name)} may cut off running pods in {places}",
-                "kschedx does not evaluate its rules",
+                f"kschedx does not evaluate the rules of {plugin}",
                 about="network policy",
             )
             yield Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False)

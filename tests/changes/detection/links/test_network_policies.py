@@ -2,8 +2,22 @@
 
 import pytest
 
-from tests.changes.detection.links.app import BUDGET, PEER, TIER, Case, added, removed
-from tests.changes.detection.links.test_addresses import CACHE_URL, WITH_IP, caution, client
+from tests.changes.detection.links.app import (
+    BUDGET,
+    PEER,
+    TIER,
+    Case,
+    added,
+    assessment_of,
+    removed,
+)
+from tests.changes.detection.links.test_addresses import (
+    CACHE_URL,
+    WITH_IP,
+    caution,
+    client,
+    links_in,
+)
 
 TO_CACHE = "from Deployment shop/store to Service shop/cache"
 ROUTE = "from Ingress shop/store to Service shop/store"
@@ -79,6 +93,11 @@ CASES = {
         before=[(PORTS, "ports: [{port: 1}]")],
     ),
     "no-address-shows-it": Case((PORTS, "ports: [{port: 1}]"), before=[(CACHE_URL, "cache")]),
+    "allowing-policy-loses-its-pods": caution(
+        ("podSelector: {matchLabels: {app: cache}}", "podSelector: {matchLabels: {app: caches}}"),
+        says="NetworkPolicy shop/cache, which allowed them, is for pods with app=caches",
+        before=[removed("Ingress", "store"), policy("policyTypes: [Ingress]")],
+    ),
     "deny-all-ingress": caution(policy("policyTypes: [Ingress]"), says=ROUTE),
     "egress-rules-limit-ingress-too": caution(policy("egress: [{}]"), says=ROUTE),
     "only-own-namespace": caution(ingress_of_store("{from: [{podSelector: {}}]}"), says=ROUTE),
@@ -123,7 +142,16 @@ def cilium(selector):
     )
 
 
+def calico(selector):
+    return added(
+        "apiVersion: crd.projectcalico.org/v1\nkind: GlobalNetworkPolicy\n"
+        f'metadata: {{name: outside}}\nspec: {{selector: "{selector}"}}'
+    )
+
+
 PLUGIN_CASES = {
+    "calico-selects-all": Case(calico("all()"), verdict="not-checked"),
+    "calico-selects-no-pod": Case(calico("app == 'other'")),
     "selects-running-pods": Case(
         cilium('{matchLabels: {"k8s:app": store}}'), verdict="not-checked"
     ),
@@ -132,10 +160,17 @@ PLUGIN_CASES = {
 
 
 @pytest.mark.parametrize("name", PLUGIN_CASES)
-def test_a_policy_of_cilium_is_a_doubt_if_it_selects_running_pods(name, tmp_path):
+def test_a_policy_of_a_plugin_is_a_doubt_if_it_selects_running_pods(name, tmp_path):
     PLUGIN_CASES[name].verify(tmp_path)
 
 
 def test_an_unchanged_policy_of_cilium_may_allow_what_others_deny(tmp_path):
     case = Case(policy("policyTypes: [Ingress]"), before=[cilium("{}")])
     case.verify(tmp_path, only=("no cluster",))
+
+
+def test_a_pruned_policy_leaves_its_pods_to_the_one_that_denies(tmp_path):
+    base = removed("Ingress", "store"), policy("policyTypes: [Ingress]")
+    command = Case(removed("NetworkPolicy", "cache"), before=base).commands(tmp_path)["no cluster"]
+    (message,) = links_in(assessment_of(*command, "--prune"))
+    assert "the change deletes NetworkPolicy shop/cache" in message
