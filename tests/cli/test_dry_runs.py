@@ -9,6 +9,7 @@ import yaml
 
 from kschedx.changes.deploy.helm.revisions import ReleaseName, RevisionContent
 from kschedx.input.live.access import ClusterAccess
+from kschedx.model.api.facts import FACTS_KEY
 from tests.cli.judging_server import JudgingServer
 from tests.input.live.tls_server import write_kubeconfig
 from tests.judges.live import admission
@@ -301,3 +302,13 @@ def test_read_keys_settles_a_key_of_a_secret_that_the_change_applies_too(answer,
     screen, _ = answer(apply(secret, changed), [*NEEDS_DB, secret], ["--read-keys"])
 
     assert screen.startswith(verdict)
+
+
+def test_a_restart_sends_the_annotation_of_kubectl_and_no_fact(answer):
+    screen, server = answer("kubectl rollout restart deploy/web")
+
+    assert "a restart of Deployment default/web" in screen
+    sent = str(server.sent)
+    assert "kubectl.kubernetes.io/restartedAt" in sent
+    assert "kschedx.io" not in sent
+    assert FACTS_KEY not in sent

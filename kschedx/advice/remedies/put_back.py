@@ -25,6 +25,7 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
+from kschedx.model.api.change import as_revision
 from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.workloads.rollable import Rollable
@@ -32,7 +33,6 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.workloads.operators import init_containers_following, operator_of_pod
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
-from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
@@ -231,7 +231,7 @@ def _template_after(edits: Edits, workload: Workload) -> PodTemplate:
 
 def _normalize(template: PodTemplate) -> PodTemplate:
     """Return the template in a normal form, so that equivalent templates compare as equal."""
-    template = without_added_annotations(template)
+    template = as_revision(template)
     spec = template.spec
     # A toleration without an operator means Equal, and the order of tolerations has no effect.
     tolerations = (replace(each, operator=each.operator or "Equal") for each in spec.tolerations)

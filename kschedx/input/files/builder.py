@@ -23,6 +23,19 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names, printable
 from kschedx.input.files.limits import ByteBudget
+from kschedx.input.files.list_annotations import (
+    ASKED,
+    COMPLETE,
+    HISTORY,
+    LACKS_PODS,
+    LACKS_WARNINGS,
+    LIST_ANNOTATIONS,
+    REDACTED,
+    SWITCHES,
+    TAKEN_AT,
+    UNREAD,
+    VERSION,
+)
 from kschedx.input.files.old_versions import to_current_version, with_original_version
 from kschedx.input.files.saved_annotations import SAVED_KEYS, annotations_to_facts
 from kschedx.model.api.convert import WrongTypeError, convert, keep_string_spellings
@@ -43,25 +56,7 @@ from kschedx.model.snapshot.other_objects import (
     reduce_to_other_object,
     without_unrelated_custom_objects,
 )
-from kschedx.model.snapshot.snapshot import (
-    ASKED,
-    COMPLETE,
-    HISTORY,
-    LACKS_PODS,
-    LACKS_WARNINGS,
-    LIST_ANNOTATIONS,
-    REDACTED,
-    SWITCHES,
-    TAKEN_AT,
-    UNREAD,
-    VERSION,
-    Original,
-    Snapshot,
-    Source,
-    T,
-    decode_original,
-    key_of,
-)
+from kschedx.model.snapshot.snapshot import Original, Snapshot, Source, T, decode_original, key_of
 
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
 """Kinds that are skipped without a note, because every cluster dump contains them."""

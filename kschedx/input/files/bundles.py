@@ -16,9 +16,9 @@ from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
+from kschedx.input.files.list_annotations import VERSION
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.kinds import Kind
-from kschedx.model.snapshot.snapshot import VERSION
 
 _MUST_GATHER_FOLDER: Final = "cluster-scoped-resources"
 _TROUBLESHOOT_FOLDER: Final = "cluster-resources"

@@ -24,17 +24,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import printable_json
 from kschedx.input.files import tables
-from kschedx.input.files.saved_annotations import facts_to_annotations
-from kschedx.input.redact import public_words
-from kschedx.model.api.node import Node, shorten_image_digest
-from kschedx.model.api.storage import StorageClass
-from kschedx.model.snapshot import kinds
-from kschedx.model.snapshot.allow_list import (
-    Rewriter,
-    apply_allow_list,
-    apply_allow_list_with_messages,
-)
-from kschedx.model.snapshot.snapshot import (
+from kschedx.input.files.list_annotations import (
     ASKED,
     COMPLETE,
     HISTORY,
@@ -45,8 +35,18 @@ from kschedx.model.snapshot.snapshot import (
     TAKEN_AT,
     UNREAD,
     VERSION,
-    Snapshot,
 )
+from kschedx.input.files.saved_annotations import facts_to_annotations
+from kschedx.input.redact import public_words
+from kschedx.model.api.node import Node, shorten_image_digest
+from kschedx.model.api.storage import StorageClass
+from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.allow_list import (
+    Rewriter,
+    apply_allow_list,
+    apply_allow_list_with_messages,
+)
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.texts import TextCategory
 
 LARGE_PODS: Final = 10_000

@@ -22,6 +22,7 @@ import msgspec
 from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
+from kschedx.input.files.list_annotations import LIST_ANNOTATIONS
 from kschedx.input.files.save import trim_snapshot
 from kschedx.input.files.saved_annotations import SAVED_KEYS
 from kschedx.input.redact import public_words, selectors
@@ -57,11 +58,7 @@ from kschedx.model.snapshot.config_maps import read_status, rename_node_groups
 from kschedx.model.snapshot.events import with_relevant_events
 from kschedx.model.snapshot.group_members import group_creator, group_members, with_group_label
 from kschedx.model.snapshot.kueue_settings import KUEUE_FILE, encode_settings, parse_settings
-from kschedx.model.snapshot.snapshot import (
-    LIST_ANNOTATIONS,
-    Snapshot,
-    key_of,
-)
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.model.snapshot.texts import TextCategory
 
 _JSON_STRING: Final = lazy_compile(rb'"([^"\\]*(?:\\.[^"\\]*)*)"')

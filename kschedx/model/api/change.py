@@ -9,8 +9,10 @@ from typing import Any, TypeVar, cast
 
 import msgspec
 
+from kschedx.base.record import replace
 from kschedx.model.api.facts import NO_FACTS, ObjectFacts
 from kschedx.model.api.meta import Struct
+from kschedx.model.api.pod import PodTemplate
 
 T = TypeVar("T")
 
@@ -20,6 +22,14 @@ def fingerprint(item: Struct) -> str:
     import hashlib  # it loads OpenSSL, which most commands do not need
 
     return hashlib.sha256(msgspec.json.encode(item, order="sorted")).hexdigest()[:10]
+
+
+def as_revision(template: PodTemplate) -> PodTemplate:
+    """Return a template without the facts that make no other revision, to compare or hash it."""
+    facts = template.metadata.facts.of_revision
+    # The metadata is always a copy, because `fingerprint` leaves the default value itself out.
+    metadata = replace(template.metadata, facts=NO_FACTS if facts == NO_FACTS else facts)
+    return replace(template, metadata=metadata)
 
 
 def three_way_merge(before: T, after: T, current: T) -> T:
@@ -63,7 +73,7 @@ def _merge_facts(before: ObjectFacts, after: ObjectFacts, current: ObjectFacts) 
         for name, value in msgspec.structs.asdict(after).items()
         if value != getattr(before, name)
     }
-    merged = msgspec.structs.replace(current, **changed)
+    merged = replace(current, **changed)
     return NO_FACTS if merged == NO_FACTS else merged
 
 

@@ -71,6 +71,7 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
     """The facts about one object or pod template. A default means that the fact does not apply."""
 
     # Facts that a snapshot file saves.
+
     original_version: str | None = None
     """The API version of a Kueue object that kschedx has converted to v1beta2."""
     kind_names: tuple[str, ...] = ()
@@ -109,7 +110,6 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
 
     An empty string in a write's `fields` means that the manager also owns other fields.
     """
-
     links: PodLinks | None = None
     """What a workload's pod spec says about other objects. Read it with `pod_links_of`."""
 

@@ -12,6 +12,7 @@ from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload, runs_to_completion
+from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.pod_links import with_edited_pod_links, with_pod_links
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.unread_fields import (
@@ -24,7 +25,6 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.merging.differences import (
-    ADDED_ANNOTATION_PREFIXES,
     FieldChange,
     differences,
 )
@@ -143,15 +143,10 @@ class Proposal(Record, kw_only=True):
         written = typed_without_defaults(
             {"metadata": self.after.document.get("metadata") or {}}, Object
         ).metadata
-        annotations = {
-            key: text
-            for key, text in written.annotations.items()
-            if not key.startswith(ADDED_ANNOTATION_PREFIXES)
-        }
-        # The annotations that kschedx and kubectl have added are kept from the stored object.
-        for key, text in old.metadata.annotations.items():
-            if key.startswith(ADDED_ANNOTATION_PREFIXES):
-                annotations[key] = text
+        annotations = {k: v for k, v in written.annotations.items() if k != LAST_APPLIED}
+        # That annotation only repeats the manifest, and must not make the typed object differ.
+        if LAST_APPLIED in old.metadata.annotations:
+            annotations[LAST_APPLIED] = old.metadata.annotations[LAST_APPLIED]
         return {
             "labels": written.labels,
             "annotations": annotations,
@@ -160,7 +155,7 @@ class Proposal(Record, kw_only=True):
         }
 
     def _with_unread_fields(self, new: Object) -> Object:
-        """Update the annotations that summarize the fields which the object's type lacks.
+        """Update the facts that summarize the fields which the object's type lacks.
 
         These "unread" fields, such as volume mounts, are taken from `after` if the stored object is
         whole, or else from the manifest. Without either, only what the edit changes is updated.

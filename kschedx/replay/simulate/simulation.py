@@ -349,20 +349,18 @@ def _prepare_replica_sets(world: World, workload: Workload, before: Workload | N
             continue
         is_restored = stored.name == restored
         if is_restored:
-            world.set_workload(_with_annotations_of(workload.template, stored))
+            world.set_workload(_with_facts_of(workload.template, stored))
         is_newest = is_restored or without_hash(stored.template) == workload.template
         lacks_pod = stored.replicas != len(world.store.active_pods_of(owner))
         if (is_newest and workload != before) or (keeps_template and lacks_pod):
             world.dirty[owner] = None
 
 
-def _with_annotations_of(restored: PodTemplate, replica_set: Workload) -> Workload:
-    """Give a ReplicaSet what kschedx has added to its restored template.
+def _with_facts_of(restored: PodTemplate, replica_set: Workload) -> Workload:
+    """Give a ReplicaSet the facts of its restored template.
 
     The two templates are then equal again, so that the controller takes this ReplicaSet back.
     """
-    for key, value in restored.metadata.annotations.items():
-        replica_set = replica_set.with_template_annotation(key, value)
     return replica_set.with_template(with_facts(replica_set.template, restored.metadata.facts))
 
 

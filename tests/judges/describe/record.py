@@ -25,9 +25,9 @@ from typing import Final
 
 import yaml
 
+from kschedx.input.files.list_annotations import TAKEN_AT
 from kschedx.model.cluster.clock import calendar_at_latest_time
 from kschedx.model.snapshot.kinds import kind_of
-from kschedx.model.snapshot.snapshot import TAKEN_AT
 from tests.case_files import REPORT_CASES
 from tests.judges.fixes import random_clusters
 from tests.judges.live import generated

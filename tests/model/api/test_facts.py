@@ -6,7 +6,7 @@ import pytest
 from kschedx.model.api.change import fingerprint, three_way_merge
 from kschedx.model.api.convert import convert
 from kschedx.model.api.facts import FACTS_KEY, NO_FACTS
-from kschedx.model.api.json_patch import as_document, json_patch
+from kschedx.model.api.json_patch import apply_patch, as_document, json_patch
 from kschedx.model.api.meta import ObjectMeta, with_facts
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.deployment import Deployment
@@ -46,3 +46,9 @@ def test_facts_count_in_equality_and_hash_until_they_are_removed():
 def test_a_merge_carries_a_changed_fact_over():
     after = with_facts(PodTemplate(), is_draft=True)
     assert three_way_merge(PodTemplate(), after, LABELLED) == with_facts(LABELLED, is_draft=True)
+
+
+def test_a_patched_object_keeps_its_facts_and_those_of_its_template():
+    item = with_facts(Deployment(), possible_revision="web-1").with_template_facts(restart="true")
+    patched = apply_patch(item, [{"op": "add", "path": "/spec/replicas", "value": 3}])
+    assert patched == item.with_replicas(3)

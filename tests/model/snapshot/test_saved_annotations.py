@@ -5,8 +5,8 @@ from importlib import import_module
 from pathlib import Path
 
 import kschedx
+from kschedx.input.files.list_annotations import LIST_ANNOTATIONS
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
-from kschedx.model.snapshot.snapshot import LIST_ANNOTATIONS
 
 READS = re.compile(r"annotations\.get\(([A-Z_]+)\b|\b([A-Z_]+) (?:not )?in [\w.]*annotations\b")
 NOT_SAVED = {

@@ -14,6 +14,7 @@ from typing import Final
 from kschedx.base.errors import UsageError
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
+from kschedx.model.api.change import as_revision
 from kschedx.model.api.pod import Container, Pod, PodTemplate
 from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.workloads.rollable import Rollable
@@ -26,7 +27,6 @@ from kschedx.model.cluster.workloads.ownership import is_part_of_workload, pods_
 from kschedx.model.cluster.workloads.revisions import revisions_of, with_restart
 from kschedx.model.cluster.workloads.rollbacks import restored_revision
 from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
-from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -283,6 +283,6 @@ def _template_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
         yield f"{field_names} changed"
     elif (
         spec_with_old_containers != old.spec
-        or without_added_annotations(new).metadata != without_added_annotations(old).metadata
+        or as_revision(new).metadata != as_revision(old).metadata
     ):
         yield "template changed"

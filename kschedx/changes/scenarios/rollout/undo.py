@@ -5,6 +5,7 @@ from kschedx.base.words import as_sentence
 from kschedx.changes.scenarios.rollout.change import is_under_way, only_restarts
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import Undo
+from kschedx.model.api.meta import with_facts
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.wording.names import relative_name
@@ -47,11 +48,8 @@ def simulate_undo(run: SimulatedRollout, old: Rollable) -> Undo | None:
     restored = latest.with_templates_of(old)
     if restored.templates != old.templates:
         return None  # the old templates cannot be put back into this version
-    # kschedx keeps some fields of a template in annotations, so those are restored too.
-    metadata = replace(
-        latest.metadata, annotations=old.metadata.annotations, facts=old.metadata.facts
-    )
-    versions = (*rollout.versions, replace(restored, metadata=metadata))
+    # The facts of a workload describe some fields of its template, so they are restored too.
+    versions = (*rollout.versions, with_facts(restored, old.metadata.facts))
     rolled_back = replace(rollout, versions=versions).simulate(run.choices.repeat())
 
     is_restart = not target and only_restarts(old, latest)

@@ -82,11 +82,6 @@ class PodOwner(Object, frozen=True, kw_only=True):
     def with_template_facts(self, **changes: Any) -> Self:
         return self.with_template(with_facts(self.template, **changes))
 
-    def with_template_annotation(self, key: str, value: str) -> Self:
-        metadata = self.template.metadata
-        metadata = replace(metadata, annotations={**metadata.annotations, key: value})
-        return self.with_template(replace(self.template, metadata=metadata))
-
 
 class Workload(PodOwner, frozen=True, kw_only=True):
     """An object whose controller creates pods from a template."""

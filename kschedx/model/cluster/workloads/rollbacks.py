@@ -10,7 +10,7 @@ from functools import partial
 from typing import TypeVar
 
 from kschedx.base.caching import cached_for_last
-from kschedx.model.api.change import fingerprint
+from kschedx.model.api.change import as_revision, fingerprint
 from kschedx.model.api.facts import RestoredRevision
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, with_facts
@@ -27,7 +27,6 @@ from kschedx.model.snapshot.admission.unread_fields import (
     with_saved_unread_fields,
     with_start_in_template,
     with_unread_fields_of,
-    without_added_annotations,
     without_unread_fields,
 )
 from kschedx.model.snapshot.admission.unsaved_fields import digest_of_unsaved_fields
@@ -66,7 +65,7 @@ def restored_revision(workload: Workload) -> str:
 
 @cached_for_last
 def _fingerprint_of(workload: Workload) -> str:
-    return "".join(map(fingerprint, map(without_added_annotations, workload.templates)))
+    return "".join(map(fingerprint, map(as_revision, workload.templates)))
 
 
 def revision_named(name: str, workload: Workload, snapshot: Snapshot) -> Revision | None:

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
 
 from kschedx.base.record import Record, cached_property, field
+from kschedx.model.api.change import as_revision
 from kschedx.model.api.convert import convert
 from kschedx.model.api.facts import ObjectFacts
 from kschedx.model.api.field_paths import Path, field_at, with_field
@@ -23,11 +24,7 @@ from kschedx.model.api.saved_facts import TemplateFieldChange
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.workloads.revisions import compare_templates, without_hash
-from kschedx.model.snapshot.admission.unread_fields import (
-    UnreadFields,
-    with_unread_fields,
-    without_added_annotations,
-)
+from kschedx.model.snapshot.admission.unread_fields import UnreadFields, with_unread_fields
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _UNREAD: Final = "unread"
@@ -210,7 +207,7 @@ def _items_at(values: Value, path: Path) -> list[Value]:
 
 def _as_values(template: PodTemplate, unread: Mapping[str, Any]) -> Value:
     """Return a typed template as plain values, with the facts for its unread fields."""
-    values = as_document(without_added_annotations(without_hash(template)))
+    values = as_document(as_revision(without_hash(template)))
     values = with_field(values, ("spec", _ACCOUNT_FIELDS[0]), unread.get("service_account"))
     others = {key: value for key, value in unread.items() if key != "service_account"}
     return {**values, _UNREAD: others}

@@ -19,7 +19,6 @@ from kschedx.base.words import join_few_names, printable
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.facts import UnknownFields
 from kschedx.model.api.meta import M, Object, with_facts
-from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.release import Release
 from kschedx.model.api.saved_facts import RequiredObject, StartSettings
 from kschedx.model.api.schema import read_generated_table
@@ -140,11 +139,6 @@ def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
     )
     template = needs.set_on(item.template)
     return item.with_template(with_facts(template, is_draft=True) if is_draft else template)
-
-
-def without_added_annotations(template: PodTemplate) -> PodTemplate:
-    """Return a template with only what makes it a revision of its own, to compare or hash it."""
-    return with_facts(template, template.metadata.facts.of_revision)
 
 
 def describe_added_settings(old: Object, new: Object, cluster: Snapshot) -> str:

@@ -197,7 +197,7 @@ def _pod_with_new_claims(write: Write, first: Snapshot) -> str:
 
 
 def _as_sent(document: Value, marks: Value) -> Value:
-    """Return a document without its status, the server's metadata and kschedx's annotations.
+    """Return a document without its status and the server's metadata.
 
     `marks` has the "labels" and "annotations" that the deploy tool would add.
     """
@@ -205,10 +205,6 @@ def _as_sent(document: Value, marks: Value) -> Value:
     sent_keys = ("name", "namespace", *WRITABLE_METADATA)
     metadata = {key: all_metadata[key] for key in sent_keys if key in all_metadata}
     metadata |= {key: (metadata.get(key) or {}) | added for key, added in marks.items() if added}
-    if annotations := metadata.get("annotations"):
-        metadata["annotations"] = {
-            key: text for key, text in annotations.items() if not key.startswith("kschedx.io/")
-        }
     without_status = {key: value for key, value in document.items() if key != "status"}
     return without_status | {"metadata": metadata}
 

@@ -5,6 +5,7 @@ kschedx's types have only the fields that affect scheduling, and lack others suc
 next run would not be tested. So its template gets their names in the fact `changed_fields`.
 """
 
+from kschedx.model.api.change import as_revision
 from kschedx.model.api.facts import NO_FACTS
 from kschedx.model.api.meta import with_facts
 from kschedx.model.api.pod import PodTemplate
@@ -16,7 +17,6 @@ from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.admission.unread_fields import (
     describe_added_settings,
     with_start_in_template,
-    without_added_annotations,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.version import Knowledge
@@ -61,4 +61,4 @@ def _changed_fields(
 
 def _without_marks(template: PodTemplate) -> PodTemplate:
     """Return a template without what kschedx has added in an earlier write."""
-    return with_facts(without_added_annotations(template), NO_FACTS)
+    return with_facts(as_revision(template), NO_FACTS)

@@ -19,8 +19,6 @@ from kschedx.replay.apiserver.merging.merge import by_merge_key, values_differ
 
 WRITABLE_METADATA: Final = ("labels", "annotations", "finalizers", "ownerReferences")
 """The fields of an existing object's metadata that a request can change."""
-ADDED_ANNOTATION_PREFIXES: Final = ("kschedx.io/", LAST_APPLIED)
-"""The prefixes of the annotation keys that kschedx and kubectl add to objects."""
 NON_CONTENT_FIELDS: Final = ("apiVersion", "kind", "metadata", "status")
 """The top-level fields that are not part of an object's content, unlike `spec` or `data`."""
 _ORDERED_ITEM_TYPES: Final = ("Container", "EnvVar")
@@ -86,8 +84,8 @@ def _differences_in_mapping(
     old = old or {}
     new = new or {}
     for key in sorted({*old, *new}, key=str):
-        if path[-1:] == ("annotations",) and str(key).startswith(ADDED_ANNOTATION_PREFIXES):
-            continue
+        if key == LAST_APPLIED and path[-1:] == ("annotations",):
+            continue  # it only repeats the manifest
         old_value = old.get(key)
         new_value = new.get(key)
         # An empty string equals no value in a field, but not in a map such as the labels.

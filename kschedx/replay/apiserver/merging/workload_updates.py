@@ -9,6 +9,7 @@ manifest with the previously applied one.
 from typing import Any, Final, NamedTuple, cast
 
 from kschedx.base.record import Record, field, replace
+from kschedx.model.api.change import as_revision
 from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, with_facts
@@ -20,7 +21,6 @@ from kschedx.model.api.workloads.kruise import IN_PLACE, IN_PLACE_FIELDS
 from kschedx.model.api.workloads.workload import RESTARTED_AT, Workload
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.stored_template import changed_fields, normalize_spec
-from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.allow_list import apply_allow_list, apply_older_allow_list
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -202,9 +202,7 @@ def _with_spec(before: Any, spec: Any, template_fields: tuple[str, ...]) -> Obje
             item = item.with_templates_of(before)
         else:
             item = _with_restart_of(before, item)
-            if [*map(without_added_annotations, item.templates)] == [
-                *map(without_added_annotations, before.templates)
-            ]:
+            if [*map(as_revision, item.templates)] == [*map(as_revision, before.templates)]:
                 # Only fields that the typed template lacks have changed, so mark it as different.
                 item = item.with_template_facts(changed_fields=template_fields)
         # OpenKruise can update a pod in place, but only for some fields, such as the image.

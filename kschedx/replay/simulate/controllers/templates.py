@@ -12,11 +12,10 @@ from typing import Final
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
-from kschedx.model.api.change import fingerprint
+from kschedx.model.api.change import as_revision, fingerprint
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference, with_facts
 from kschedx.model.api.pod import Pod, PodStatus, PodTemplate
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.kinds import BY_TYPE
 
 _HASHED_RESTART: Final = "kschedx.io/touched"
@@ -28,7 +27,7 @@ def template_hash(template: PodTemplate) -> str:
 
     The result is cached, because controllers ask for it at every sync.
     """
-    template = without_added_annotations(template)
+    template = as_revision(template)
     # Reports show the hash in the names of simulated pods, so a restart keeps its hashed form.
     if restart := template.metadata.facts.restart:
         annotations = {**template.metadata.annotations, _HASHED_RESTART: restart}
