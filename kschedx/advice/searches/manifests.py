@@ -20,7 +20,7 @@ from kschedx.advice.remedies.corrections.object_patches import (
     patches_of,
     send_patches,
 )
-from kschedx.advice.remedies.corrections.repairs import manual_repairs
+from kschedx.advice.remedies.corrections.repairs import untested_repairs
 from kschedx.advice.remedies.corrections.search import corrections_for, may_be_corrected
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
@@ -87,7 +87,7 @@ def with_corrected_origins(
         if corrected is None and len(change.trials) < _MAX_TRIALS:
             corrected = corrections_for(change, issue, only_mistakes=True)
         elif corrected is None:
-            corrected = CorrectionResult(mistake_fixes=manual_repairs(issue))
+            corrected = CorrectionResult(mistake_fixes=untested_repairs(issue, result))
         by_origin_id.setdefault(id(issue.origin), corrected)
         if corrected.is_cut_short:
             break  # the limit on the work of all searches is reached

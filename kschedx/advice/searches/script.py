@@ -39,7 +39,7 @@ from kschedx.changes.detection.detectors.namespaces import is_namespace_loss
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.blamed_part import BlamedPart, in_order_of_obstacles
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Issue, Risk, origin_of
+from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, origin_of
 from kschedx.diagnosis.obstacles.wording import culprit_rows
 from kschedx.input.files.manifests import parse_manifests
 from kschedx.model.api.field_paths import with_field
@@ -112,6 +112,8 @@ def _cause_rows(
     blamed: Sequence[BlamedPart], risk: Risk | None, run: SimulatedScript
 ) -> Iterable[Row]:
     """Return the rows on the parts of the script that are to blame for its leading risk."""
+    if risk and risk.code is RiskCode.BROKEN_LINK and not run.has_several_lines:
+        return ()  # the risk's own sentence says what the command changes
     obstacles = risk.obstacles if risk else ()
     if len(obstacles) > 1 and any(obstacle.culprit for obstacle in obstacles):
         return ()  # the risk has the rows already: each culprit below its obstacle

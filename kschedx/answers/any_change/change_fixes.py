@@ -4,9 +4,10 @@ For example, if `kschedx drain` finds that a PodDisruptionBudget blocks an evict
 one more replica. The search itself is in `kschedx.advice`.
 """
 
-from kschedx.advice.pipeline import advise
+from kschedx.advice.pipeline import FixSearch, advise
 from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.repairs import repairs_of
 
 
 def search_change_fixes(result: ChangeResult, *, wants_all: bool) -> ChangeFixes:
@@ -19,4 +20,14 @@ def search_change_fixes(result: ChangeResult, *, wants_all: bool) -> ChangeFixes
     # The import is local, so that a change without a risk does not pay for loading the search.
     from kschedx.advice.searches.risk import ChangeSearch
 
-    return ChangeFixes.of(advise(ChangeSearch.of_change(result, wants_all=wants_all)))
+    search: FixSearch = ChangeSearch.of_change(result, wants_all=wants_all)
+    leading = result.assessment.leading_risk
+    if repairs_of(leading):
+        # Only `try` and `check` can assess the change again with other values in its manifests.
+        from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+        from kschedx.advice.remedies.corrections.repairs import untested_repairs
+        from kschedx.advice.searches.corrected import SearchWithCorrections
+
+        corrected = CorrectionResult(mistake_fixes=untested_repairs(leading, result))
+        search = SearchWithCorrections(search, corrected)
+    return ChangeFixes.of(advise(search))

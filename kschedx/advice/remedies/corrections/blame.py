@@ -200,6 +200,8 @@ class BlameSearch(Record, dict=True):
         # For an issue that occurs in every order of events, simulating one order is enough.
         occurs_in_every_order = isinstance(self.issue, Doubt) or self.issue.is_certain
         trial = self.change.assess_with(corrections, in_all_orders=not occurs_in_every_order)
+        if self.issue.code is RiskCode.BROKEN_LINK:  # the cause may have moved other links along
+            return all(other.key != self.issue.key for other in trial.assessment.risks)
         return is_issue_gone(self.issue, self.change.result.assessment, trial.assessment)
 
     def _is_gone_without(self, parts: Iterable[ChangePart]) -> bool:

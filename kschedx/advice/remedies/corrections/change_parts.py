@@ -19,6 +19,7 @@ from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
+from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
 from kschedx.model.api.convert import WrittenScalar
@@ -36,7 +37,7 @@ from kschedx.model.api.validation import InvalidField, ValidationFault, format_p
 from kschedx.model.cluster.startup.existing_names import NamingField
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.revisions import may_show
-from kschedx.model.snapshot.kinds import Kind
+from kschedx.model.snapshot.kinds import LINK_END_BY_NAME, Kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.yaml_values import documents
 from kschedx.replay.apiserver.corrections import FieldCorrection
@@ -48,6 +49,8 @@ from kschedx.replay.apiserver.write import Deleted, Write, schema_in
 
 _MAX_VALUE_LENGTH: Final = 60
 """A value with more characters than this is not quoted in a sentence."""
+_MOUNT_KEYS: Final = ("name", "devicePath", "mountPropagation")
+"""The fields of a mount that hold no secret, besides those that any pod template may show."""
 _POD_SPEC_PATH: Final = ("spec", "template", "spec")
 
 
@@ -72,6 +75,12 @@ class ChangePart(Record):
     @property
     def object_name(self) -> ObjectName:
         return self.write.name
+
+    @property
+    def shown_name(self) -> ObjectName:
+        """The object's name for sentences. Kinds such as HTTPRoute need no API group there."""
+        name = self.object_name
+        return without_api_group(name) if name.kind in LINK_END_BY_NAME else name
 
     @property
     def key(self) -> tuple[ObjectName, int, Path]:
@@ -274,7 +283,10 @@ def is_safe_to_show(document: Value, path: Path, value: Any) -> bool:
         return path[:-1] == ("metadata", "labels") and may_show(format_path(path[1:]), value)
     treatment = treatment_at(schema_in(document), path, Treatment.ASSUMED)
     is_field_of_port = path[-3:-2] == ("ports",)  # as in ("ports", "[0]", "name")
-    is_harmless = is_field_of_port or path[-2:] == ("emptyDir", "medium")
+    is_mounted_volume = (
+        path[-3:-2] in (("volumeMounts",), ("volumeDevices",)) and path[-1] in _MOUNT_KEYS
+    )
+    is_harmless = is_field_of_port or is_mounted_volume or path[-2:] == ("emptyDir", "medium")
     return treatment is Treatment.SIMULATED or is_harmless or may_show(_field_name(path), value)
 
 

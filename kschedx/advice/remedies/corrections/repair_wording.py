@@ -29,11 +29,12 @@ from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.changes.verdicts.risk import Issue, RiskCode
-from kschedx.model.api.field_paths import field_at, is_list_segment
+from kschedx.input.repository.plain_values import value_in
+from kschedx.model.api.field_paths import field_at, is_list_segment, resolve_path_keys
 from kschedx.model.api.json_patch import diff_documents
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.replay.apiserver.corrections import FieldCorrection
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Write, manifests_in
 from kschedx.rows.row import Label, Row
 
 _MAX_CLAUSES: Final = 3
@@ -94,6 +95,11 @@ class TriedRepairs(FixContext):
     after: ChangeResult
     """The assessment of the change with the repairs."""
 
+    @property
+    def leaves_gap(self) -> bool:
+        """Whether a link is broken between the user's change and a patch that follows it."""
+        return any(patch.follows_change for patch in self.patches)
+
     @cached_property
     def candidate(self) -> Fix:
         """The fix, with one step for each object, in the order in which to make them."""
@@ -117,7 +123,7 @@ class TriedRepairs(FixContext):
         )
         trial = Trial(Proof.SOLVES, outcome=rollout_outcome(self.issue, self.after))
         # A Service without any endpoint is down, which is worse than to give up the change.
-        causes_outage = bool(later) and self.issue.code is RiskCode.NO_ENDPOINTS
+        causes_outage = self.leaves_gap and self.issue.code is RiskCode.NO_ENDPOINTS
         delivery = Delivery(steps, diffs, rows=rows)
         return Fix((edit,), delivery, trial, self, keeps_change_intent=not causes_outage)
 
@@ -136,8 +142,7 @@ class TriedRepairs(FixContext):
         if not self.patches:
             return step
         # The edit is made as a part of the user's change, which matters only to a later command.
-        is_awaited = any(each.follows_change for each in self.patches)
-        return replace(step, wait=(_CHANGE_STEP if is_awaited else APPLY_MANIFESTS_STEP).wait)
+        return replace(step, wait=(_CHANGE_STEP if self.leaves_gap else APPLY_MANIFESTS_STEP).wait)
 
     def _step(self, name: ObjectName, edit: CompleteChange) -> Step:
         repairs = [repair for repair in self.repairs if name in _objects_of(repair)]
@@ -154,7 +159,7 @@ class TriedRepairs(FixContext):
         last = _without_remarks(last, (*first, *middle))
         middle = _without_remarks(middle, first)
         clauses = [
-            *(f"first {clause}" for clause in _clauses(first, self.before)),
+            *_clauses(first, self.before),
             *_clauses(middle, self.before),
             *(f"{clause} right after the change" for clause in _clauses(last, self.before)),
         ]
@@ -162,13 +167,24 @@ class TriedRepairs(FixContext):
             shown_count = _MAX_CLAUSES - 1
             others = format_count(len(clauses) - shown_count, "more edit")
             clauses[shown_count:] = [f"make {others}"]
-        return ", and ".join(clauses)
+        return ("first " if first else "") + ", and ".join(clauses)
 
 
 def is_earlier(value: FieldValue, result: ChangeResult) -> bool:
     """Return whether a field had this value before the change."""
+    if not isinstance(value.value, str | int):
+        return False
     old_document = stored_version(value.object, result).document
-    return value.value is not None and field_at(old_document, value.path) == value.value
+    if field_at(old_document, value.path) == value.value:
+        return True
+    # The slip may be in the very field that names a list's item, as in ports[6397].port.
+    manifest = manifests_in(result.writes).get(value.object)
+    return bool(value_in(old_document, resolve_path_keys(manifest, value.path)) == value.value)
+
+
+def untested_instruction(repair: Repair, result: ChangeResult) -> str:
+    """Return a repair as one line of action, such as "Set port to 6379 in NetworkPolicy db"."""
+    return capitalized(", and ".join(_clauses([repair], result)))
 
 
 def _objects_of(repair: Repair) -> set[ObjectName]:

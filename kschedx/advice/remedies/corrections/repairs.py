@@ -20,10 +20,14 @@ from kschedx.advice.remedies.corrections.blame import (
     new_link_risks,
 )
 from kschedx.advice.remedies.corrections.object_patches import ObjectPatch
-from kschedx.advice.remedies.corrections.repair_wording import RequestEdit, TriedRepairs, is_earlier
+from kschedx.advice.remedies.corrections.repair_wording import (
+    RequestEdit,
+    TriedRepairs,
+    is_earlier,
+    untested_instruction,
+)
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, field, replace
-from kschedx.base.words import capitalized
 from kschedx.base.work import Units, charge_ahead
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.simulated import ScriptRun
@@ -39,23 +43,30 @@ _MAX_ROUNDS: Final = 3
 """How often the repairs of the remaining risks are added to a fix. Each may reveal others."""
 
 
-def manual_repairs(issue: Issue) -> tuple[Fix, ...]:
+def manual_repairs(issue: Issue, result: ChangeResult) -> tuple[Fix, ...]:
     """Return a fix in words for each repair that has no values, as for a variable's address."""
-    steps = (
-        ManualStep(
-            capitalized(repair.action),
-            expected_result="both ends then agree",
-            remedy=RemedyKind.CORRECT_VALUE,
-        )
-        for repair in repairs_of(issue)
-        if not repair.values
+    return tuple(_in_words(repair, result) for repair in repairs_of(issue) if not repair.values)
+
+
+def untested_repairs(issue: Issue, result: ChangeResult) -> tuple[Fix, ...]:
+    """Return the best repair of an issue as a fix in words, for when none can be simulated."""
+    best = _preferred_repairs(issue, result)[:1]
+    return tuple(_in_words(repair, result) for repair in best) or manual_repairs(issue, result)
+
+
+def _in_words(repair: Repair, result: ChangeResult) -> Fix:
+    step = ManualStep(
+        untested_instruction(repair, result),
+        expected_result="both ends then agree",
+        remedy=RemedyKind.CORRECT_VALUE,
     )
-    return tuple(replace(Fix.of_manual_step(step), keeps_change_intent=True) for step in steps)
+    return replace(Fix.of_manual_step(step), keeps_change_intent=True)
 
 
 def tested_repairs(change: CorrectableChange, issue: Issue) -> list[TriedRepairs]:
     """Return the repairs of an issue that work, each joined with those of the other risks.
 
+    Those that leave the link broken for a while come last.
     One that leaves a milder risk of the same link is returned only if no other does better.
     """
     search = _Search(change, issue)
@@ -66,7 +77,7 @@ def tested_repairs(change: CorrectableChange, issue: Issue) -> list[TriedRepairs
         if tried and is_issue_gone(issue, before, tried.after.assessment):
             working.append(tried)
     clean = [tried for tried in working if not new_link_risks(before, tried.after.assessment)]
-    return clean or working[:1]
+    return sorted(clean, key=lambda tried: tried.leaves_gap) or working[:1]
 
 
 class _Search(Record):

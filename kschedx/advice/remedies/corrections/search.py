@@ -27,6 +27,7 @@ from kschedx.advice.remedies.corrections.blame import (
 )
 from kschedx.advice.remedies.corrections.change_parts import ChangePart, path_from_segments
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+from kschedx.advice.remedies.corrections.object_patches import CompleteChange
 from kschedx.advice.remedies.corrections.repairs import manual_repairs, tested_repairs
 from kschedx.advice.remedies.corrections.wording import (
     ReplacedPart,
@@ -111,9 +112,8 @@ class _Search(Record):
         for result in self._try_intended_values():
             yield result
         repairs = self._repairs()
-        are_last_resort = not any(fix.keeps_change_intent for fix in repairs)
-        if not are_last_resort:
-            fixes = *result.mistake_fixes, *repairs
+        if repairs and repairs[0].keeps_change_intent:
+            fixes = *result.mistake_fixes, repairs.pop(0)
             result = replace(result, mistake_fixes=fixes, completes_change=not result.corrects_typo)
             yield result
         # A higher limit keeps the purpose of a higher request, unless that request is a slip.
@@ -127,8 +127,9 @@ class _Search(Record):
         if is_slip:
             result = self._with_raised_limits(result, limits)
             yield result
-        if repairs and are_last_resort:
-            yield replace(result, mistake_fixes=(*result.mistake_fixes, *repairs))
+        if repairs:  # the other repairs come after taking the change back
+            others = (replace(fix, keeps_change_intent=False) for fix in repairs)
+            yield replace(result, mistake_fixes=(*result.mistake_fixes, *others))
 
     def _try_intended_values(self) -> Iterator[CorrectionResult]:
         """Yield a growing result with the fixes that write what the author probably meant."""
@@ -150,7 +151,7 @@ class _Search(Record):
         """Return the fixes that the issue's detector has proposed, as far as they work."""
         issue = self.blame.issue
         tested = (tried.candidate for tried in tested_repairs(self.blame.change, issue))
-        return [*tested, *manual_repairs(issue)]
+        return [*tested, *manual_repairs(issue, self.blame.change.result)]
 
     def _with_raised_limits(
         self, result: CorrectionResult, limits: Sequence[ReplacedPart]
@@ -231,13 +232,14 @@ class _Search(Record):
         No risk would show a probe that is left on the new number, since that port is not declared.
         """
         keys = {part.key for part in parts}
-        objects = {part.object_name for part in parts}
+        namespaces = {part.object_name.namespace for part in parts}
         moves = {part.old_and_new_text for part in parts} - {None}
-        others = (part for part in self.blame.change.parts if part.key not in keys)
         followers = (
             part
-            for part in others
-            if part.object_name in objects and part.old_and_new_text in moves
+            for part in self.blame.change.parts
+            if part.key not in keys
+            and part.object_name.namespace in namespaces
+            and part.old_and_new_text in moves
         )
         return [*parts, *followers]
 
@@ -257,6 +259,9 @@ class _Search(Record):
 
         Nothing is yielded if that fix fails, or if an earlier fix writes the same values.
         """
+        edits = (fix.edits[0] for fix in result.mistake_fixes)
+        if any(isinstance(edit, CompleteChange) and edit.restores_values for edit in edits):
+            return
         edit_class = KeepObject if all(part.is_deletion for part in parts) else CorrectChange
         tested = self._tested(self._earlier_values(parts), edit_class)
         if tested is None or any(map(tested.writes_same_as, result.mistake_fixes)):

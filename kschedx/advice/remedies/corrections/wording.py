@@ -150,7 +150,7 @@ def _added_volumes(part: ChangePart) -> str:
 
 def blamed_part(part: ChangePart) -> BlamedPart:
     """Return the part as reports show it, with a description of what it changes."""
-    message = _describe_part(part, f"{part.field} of {part.object_name}")
+    message = _describe_part(part, f"{part.field} of {part.shown_name}")
     short_message = _describe_part(part, part.field)
     return BlamedPart(part.line, part.object_name, format_path(part.path), message, short_message)
 
@@ -158,7 +158,7 @@ def blamed_part(part: ChangePart) -> BlamedPart:
 def _describe_part(part: ChangePart, field: str) -> str:
     """Return words such as "changes replicas from 2 to 3". `field` names the part's field."""
     if not part.path:
-        return f"{'deletes' if part.is_deletion else 'writes'} {part.object_name}"
+        return f"{'deletes' if part.is_deletion else 'writes'} {part.shown_name}"
     if part.new_value is None:
         return f"removes {field}"
     if part.moves_port and (numbers := part.old_and_new_text):
@@ -366,7 +366,7 @@ def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
         # its value, and so does not fit this sentence.
         ((wrong, right),) = value_pairs
         if wrong and right and wrong != right:
-            object_names = dict.fromkeys(str(each.part.object_name) for each in replacements)
+            object_names = dict.fromkeys(str(each.part.shown_name) for each in replacements)
             objects = join_few_names(list(object_names))
             return f"write {right} instead of {wrong} in {len(replacements)} fields of {objects}"
 
@@ -375,7 +375,7 @@ def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
     objects_by_clause: dict[str, dict[str, None]] = {}
     for each in replacements:
         if not (has_volume and "volumeMounts" in each.part.path):
-            objects_by_clause.setdefault(each.clause, {})[str(each.part.object_name)] = None
+            objects_by_clause.setdefault(each.clause, {})[str(each.part.shown_name)] = None
     shown = list(objects_by_clause.items())[:_MAX_CLAUSES]
     are_fields = all(each.part.path for each in replacements)
     if are_fields and len(shown) > 1 and len({frozenset(names) for _, names in shown}) == 1:
@@ -405,7 +405,7 @@ def _step_for_object(replacements: Sequence[ReplacedPart], edit: CorrectChange) 
 
 
 def _diff_for_object(replacements: Sequence[ReplacedPart]) -> Diff | None:
-    name = replacements[0].part.object_name
+    name = replacements[0].part.shown_name
     manifests = _old_and_new_manifest(replacements)
     return diff_of(f"{name.kind} {name.name}", *manifests) if manifests else None
 

@@ -198,8 +198,11 @@ class Routes(NamedTuple):
         backends = [
             each for each in _backends(route) if (each.service, each.port) == (name, key.port)
         ]
+        repairs = [_port_repair(route, backends, meant)] if meant else []
+        if was and meant and meant.name and meant.name == was.name:
+            repairs += _repair_by_name(route, backends, meant)
         return BrokenLink(
-            (_port_repair(route, backends, meant),) if meant else (),
+            tuple(repairs),
             source=new.source,
             target=_end_of_port(name, meant) if meant else new.target,
             stayed_behind=new.source,
@@ -307,6 +310,22 @@ def _describe_lost_port(named: int | str, was: ServicePort, now: ServicePort | N
     if named == was.port:
         return f"moves the Service's port to {now.port}"
     return f"moves the Service's targetPort to {target_of(now)}"
+
+
+def _repair_by_name(
+    route: Object, backends: Sequence[_Backend], port: ServicePort
+) -> Iterator[Repair]:
+    """Yield the repair that gives an Ingress a port's name, which the old Service has too."""
+    if not isinstance(route, Ingress) or any(isinstance(each.port, str) for each in backends):
+        return
+    values = []
+    for backend in backends:
+        values.append(_value_at(route, (*backend.port_path[:-1], "name"), port.name))
+        values.append(_value_at(route, backend.port_path, None))
+    action = (
+        f"use {port.name}, the name of that port, instead of its number in {ObjectName.of(route)}"
+    )
+    yield Repair(tuple(values), action=action)
 
 
 def _port_repair(route: Object, backends: Sequence[_Backend], port: ServicePort) -> Repair:

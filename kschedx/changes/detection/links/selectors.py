@@ -186,7 +186,7 @@ class EmptySelector(NamedTuple):
         return f"it selects {join_names(needed)}, but {subject_and_verb} {join_names(actual)}"
 
     def _repairs(self, targets: Sequence[Candidate]) -> Iterator[Repair]:
-        """Yield a new `matchLabels` that finds the targets and nothing else, if there is one."""
+        """Yield each new `matchLabels` that finds the targets and nothing else."""
         names = {target.name for target in targets}
         wanted = self.selector.match_labels
         for labels in _labels_to_select(wanted, targets[0]):
@@ -195,8 +195,10 @@ class EmptySelector(NamedTuple):
             if labels and found == names:
                 keys = sorted({key for key, _ in labels.items() ^ wanted.items()})
                 paths = ((*_SELECTOR_PATH, key) for key in keys)
-                yield Repair(tuple(FieldValue(self.owner, p, labels.get(p[-1])) for p in paths))
-                return
+                values = tuple(FieldValue(self.owner, p, labels.get(p[-1])) for p in paths)
+                selected = join_names([f"{key}={value}" for key, value in labels.items()])
+                action = f"make {without_api_group(self.owner)} select {selected}"
+                yield Repair(values, action=action if len(values) > 1 else "")
 
 
 def _labels_to_select(wanted: Mapping[str, str], target: Candidate) -> Iterator[dict[str, str]]:
@@ -209,5 +211,7 @@ def _labels_to_select(wanted: Mapping[str, str], target: Candidate) -> Iterator[
     renamed = {key: value for key, value in labels.items() if value in lost_values}
     yield same_keys | renamed
     item = target.subject.item if isinstance(target.subject, PodSource) else None
-    if isinstance(item, Workload) and item.selector is not None:
-        yield dict(item.selector.match_labels)
+    # The workload's own selector also finds its old pods.
+    own_selector = item.selector if isinstance(item, Workload) else None
+    if own_selector is not None and own_selector.match_labels != same_keys | renamed:
+        yield dict(own_selector.match_labels)

@@ -1,7 +1,8 @@
 """The law that fix 1 mends a broken link, for every broken case of the tests in this folder.
 
 The fix is followed as a user would: its patch is applied, or its commands are run. The change must
-then be OK. Only an address gets a fix in words, as no value of a variable is printed.
+then be OK. A fix in words is only for an address, as no value of a variable is printed, and for a
+new request, whose amount is not known.
 """
 
 import importlib
@@ -13,6 +14,7 @@ import pytest
 import yaml
 
 from kschedx.model.api.json_patch import patched_document
+from tests.changes.detection.links import test_targets
 from tests.changes.detection.links.app import Case, assessment_of
 from tests.input.repository.trees import commit, git, write
 from tests.questions import ask
@@ -29,15 +31,28 @@ def _broken_cases():
                     yield f"{path.stem.removeprefix('test_')}: {name}", case
 
 
-BROKEN = dict(_broken_cases())
+def _case_of_objects(before, written):
+    """Return the `Case` that writes some objects into a cluster which has those `before`."""
+    case = Case(verdict="caution")
+    after = {test_targets.key_of(item): item for item in (*before, *written)}
+    case.base = yaml.safe_dump_all(before)
+    case.new = yaml.safe_dump_all(after.values())
+    return case
+
+
+BROKEN = dict(_broken_cases()) | {
+    f"targets: {name}": _case_of_objects(before, written)
+    for name, (before, written, words) in test_targets.CASES.items()
+    if words
+}
 
 
 def links_in(assessment):
     return [risk for risk in assessment["risks"] if risk["code"] == "broken-link"]
 
 
-def is_for_address(fix):
-    return not fix["replayed"] and re.search("variable|argument", fix["action"])
+def is_in_words(fix):
+    return not fix["replayed"] and re.search("variable|argument|request$", fix["action"])
 
 
 def assert_mended(fix, before, after):
@@ -64,7 +79,7 @@ def follow(fix, manifests, file):
         elif not step["target"]:  # it waits for the change
             lines.append(apply)
         else:
-            wanted = step["target"]["kind"], step["target"]["name"]
+            wanted = step["target"]["kind"].partition(".")[0], step["target"]["name"]
             (index,) = (
                 index
                 for index, each in enumerate(manifests)
@@ -75,12 +90,12 @@ def follow(fix, manifests, file):
     return "\n".join(lines if apply in lines else [*lines, apply])
 
 
-@pytest.mark.parametrize("written", ["all objects", "the changed objects"])
 @pytest.mark.parametrize("name", BROKEN)
-def test_fix_1_of_try_mends_the_link(name, written, tmp_path):
+def test_fix_1_of_try_mends_the_link(name, tmp_path):
+    """Only the changed objects are applied, so that the fix has to reach the others."""
     case = BROKEN[name]
     *command, script = case.commands(tmp_path)["try"]
-    left_out = list(yaml.safe_load_all(case.base)) if written == "the changed objects" else []
+    left_out = list(yaml.safe_load_all(case.base))
     manifests = [each for each in yaml.safe_load_all(case.new) if each and each not in left_out]
     if not manifests:
         return  # the case only removes an object, which `kubectl apply` does not do
@@ -91,7 +106,7 @@ def test_fix_1_of_try_mends_the_link(name, written, tmp_path):
     if not links_in(report["assessment"]):
         return  # likewise
     fix = report["fixes"][0]
-    if is_for_address(fix):
+    if is_in_words(fix):
         assert not any(step["patch"] or step["command"] for step in fix["steps"])
         return
     after = assessment_of(*command, follow(fix, manifests, file))
@@ -111,7 +126,7 @@ def test_the_patch_of_check_applies_and_mends_the_link(name, tmp_path, monkeypat
     findings = [each for each in report["findings"] if each["rule"] == "broken-link"]
     fixes = [finding["fixes"][0] for finding in findings]
     patch = ask(*command, "--diff")
-    if all(map(is_for_address, fixes)):
+    if all(map(is_in_words, fixes)):
         assert not patch.out
         return
     assert patch.out, patch.err

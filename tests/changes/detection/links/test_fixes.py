@@ -68,7 +68,7 @@ def test_a_port_without_a_name_is_followed_afterwards_and_the_harm_is_named(comm
         True,
     )
     assert "OK" not in fix["result"]
-    assert any("may not reach the old pods" in text for text in shown(fix, "Harm"))
+    assert any("during the rollout" in text for text in shown(fix, "Harm"))
 
 
 @pytest.mark.parametrize(
