@@ -20,7 +20,6 @@ from kschedx.changes.deploy.contents import contents_after, contents_before
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, is_device_claim, role_in_script
 from kschedx.changes.deploy.kubectl.last_applied import is_outline
-from kschedx.changes.deploy.link_ends import changes_by_writes
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
@@ -35,7 +34,7 @@ from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.kinds import Kind
+from kschedx.model.snapshot.kinds import LINK_END_BY_NAME, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
@@ -137,7 +136,10 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.writes.append(write)
         else:
             request.untracked_writes.append(write)
-            request.link_ends.update(changes_by_writes([write]))
+            if write.name.kind in LINK_END_BY_NAME:
+                from kschedx.changes.deploy.link_ends import changes_by_writes
+
+                request.link_ends.update(changes_by_writes([write]))
             self._note_config_contents(write, role, server, request)
 
     def _write(self, named: RequestedObject, server: ScriptServer) -> Write:

@@ -14,7 +14,6 @@ from typing import Final
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import noun_and_names
 from kschedx.changes.deploy.device_claims import doubts_about_device_claim
-from kschedx.changes.deploy.link_ends import with_link_ends
 from kschedx.changes.deploy.reloads import changes_data, reload_note, workloads_reloaded_by
 from kschedx.changes.deploy.request import DeletedOwner, RefusedPodError, Request
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
@@ -153,6 +152,8 @@ class SimulationWriter(Record):
                 if kind and not deleted.name and deleted.is_kind(kind.api_version, kind.kind):
                     self._write_workload(item, Deleted(Version(item)))
         if self.request.link_ends:
+            from kschedx.changes.deploy.link_ends import with_link_ends
+
             world.cache.set_snapshot(with_link_ends(world.snapshot, self.request.link_ends))
         for write in filter(changes_data, self.request.untracked_writes):
             self._restart_as_reloader(write)
