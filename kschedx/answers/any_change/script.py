@@ -31,6 +31,7 @@ from kschedx.changes.deploy.errors import with_line_number
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.run_script import CommandEnd
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
+from kschedx.changes.deploy.write_manifests import WriteManifests
 from kschedx.changes.detection.already_broken import broken_workloads
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods, main_summary
@@ -43,9 +44,12 @@ from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode, Verdict
+from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.cluster.clock import format_rounded
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.wanted_kind import WantedKind
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.output.reports.what_if import ScriptReport, TriedCommand
 from kschedx.replay.simulate.effect_reader import workload_of_event
@@ -53,6 +57,7 @@ from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 
 _AT_ONCE: Final = "commands follow each other at once, except for those that wait"
 """An assumption of the simulation, which every report lists."""
+_NEED_POLICIES: Final = ("GRPCRoute", "HTTPRoute", "Ingress", "NetworkPolicy")
 
 
 @with_work_limit
@@ -168,6 +173,8 @@ def _assess_with_links(
     script: Script, setup: Setup, options: UpgradeOptions, snapshot: Snapshot
 ) -> ChangeResult:
     """Assess the script, and do so again if a live cluster has to be asked for ends of links."""
+    if setup.read_link_ends and (wanted := _policies_for_manifests(script, snapshot)):
+        snapshot = setup.read_link_ends(snapshot, [wanted])
     restore_work_limit = work_checkpoint()
     result = _assess(script, setup, options, snapshot)
     while setup.read_link_ends and (result.writes or result.untracked_deletions):
@@ -180,6 +187,26 @@ def _assess_with_links(
         restore_work_limit()  # the discarded result must not use up the limit of the next
         result = _assess(script, setup, options, snapshot)
     return result
+
+
+def _policies_for_manifests(script: Script, snapshot: Snapshot) -> WantedKind | None:
+    """Return the NetworkPolicies that kubectl's manifests of policies and routes will need.
+
+    Many manifests have one of these, and listing beforehand saves their second simulation.
+    """
+    default = snapshot.context_namespace or DEFAULT_NAMESPACE
+    namespaces = {
+        command.selection.namespace_of(named, default)
+        for command in script.commands
+        if isinstance(command, WriteManifests)
+        for named in command.selection.requested_objects
+        if named.kind.name.partition(".")[0] in _NEED_POLICIES
+    }
+    kind = LINK_END_BY_NAME["NetworkPolicy"]
+    if not namespaces or kind.name not in snapshot.unrequested_kinds - snapshot.unreadable_kinds:
+        return None
+    unread = [name for name in sorted(namespaces) if not snapshot.was_read(kind.type, name)]
+    return WantedKind(kind, unread, is_needed_everywhere=False) if unread else None
 
 
 def _assess(

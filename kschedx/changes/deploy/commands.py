@@ -25,7 +25,6 @@ from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, role_in_script
 from kschedx.changes.deploy.kubectl.default_flags import DefaultFlags
 from kschedx.changes.deploy.kubectl.edits import Edit, RolloutEdit
-from kschedx.changes.deploy.link_ends import document_of_link_end, typed_link_end
 from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
@@ -442,6 +441,8 @@ class EditObjects(ChangingCommand, kw_only=True):
             server.edited.add(ObjectName(*address))
             request.written_configs[address] = contents_after_patch(self.patch, before)
         for item in self._find_link_ends(named, server):
+            from kschedx.changes.deploy.link_ends import document_of_link_end, typed_link_end
+
             name = ObjectName.of(item)
             document = self.edit(document_of_link_end(item, server), item, server)
             request.link_ends[name] = typed_link_end(name, server.corrected(name, document))

@@ -136,10 +136,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.writes.append(write)
         else:
             request.untracked_writes.append(write)
-            if write.name.kind in LINK_END_BY_NAME:
-                from kschedx.changes.deploy.link_ends import changes_by_writes
-
-                request.link_ends.update(changes_by_writes([write]))
+            _note_link_end(write, request)
             self._note_config_contents(write, role, server, request)
 
     def _write(self, named: RequestedObject, server: ScriptServer) -> Write:
@@ -193,6 +190,14 @@ class WriteManifests(ChangingCommand, kw_only=True):
         yield from describe_unusual_node_ports(write)
         if write.name.kind in CONFIG_KINDS and is_new:
             yield from describe_full_quotas(write.name, server.snapshot)
+
+
+def _note_link_end(write: Write, request: Request) -> None:
+    """Note the typed form of a written object, if its kind is one of `LINK_ENDS`."""
+    if write.name.kind in LINK_END_BY_NAME:
+        from kschedx.changes.deploy.link_ends import typed_link_end
+
+        request.link_ends[write.name] = typed_link_end(write.name, write.after.document)
 
 
 def _unchecked_security_level(named: RequestedObject, write: Write, server: ScriptServer) -> str:

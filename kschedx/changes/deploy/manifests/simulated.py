@@ -17,7 +17,6 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Self
 
 from kschedx.base.record import Record, cached_property, field, replace
-from kschedx.changes.deploy.link_ends import changes_by_writes, with_link_ends
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import (
     CHANGED,
@@ -389,7 +388,10 @@ def apply_non_workloads(plan: ApplyPlan, server: Release) -> Snapshot:
         if kind not in _CREATED_IN_SIMULATION:
             written = (_object_after_write(item, plan, server) for item in items.values())
             snapshot = snapshot.with_objects(written)
-    snapshot = with_link_ends(snapshot, dict(changes_by_writes(plan.writes)))
+    if any(write.name.kind in kinds.LINK_END_BY_NAME for write in plan.writes):
+        from kschedx.changes.deploy.link_ends import changes_by_writes, with_link_ends
+
+        snapshot = with_link_ends(snapshot, dict(changes_by_writes(plan.writes)))
     accounts = (
         account
         for account in plan.manifests.service_accounts

@@ -63,8 +63,8 @@ def _changes_permissions(changed: ChangedObject) -> bool:
     if isinstance(new, Namespace):
         return _differ(old.labels, new.labels, changed)
     if isinstance(old, Service) and isinstance(new, Service):
-        targets = {(target_of(port), port.protocol) for port in old.spec.ports}
-        moves = any((target_of(p), p.protocol) not in targets for p in new.spec.ports)
+        targets = {(target_of(port), port.protocol or "TCP") for port in old.spec.ports}
+        moves = any((target_of(p), p.protocol or "TCP") not in targets for p in new.spec.ports)
         return moves or old.spec.selector != new.spec.selector
     for before, after in zip(changed.old_templates, changed.new_templates, strict=False):
         ports = set(declared_ports(after.spec))
