@@ -9,6 +9,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cached_property, partial
 from typing import Final, NamedTuple
 
+from kschedx.base.caching import cached_by_identity
 from kschedx.changes.detection.links import plugin_policies
 from kschedx.changes.detection.links.cluster import LinkedCluster, PodSource
 from kschedx.changes.detection.links.pod_addresses import (
@@ -310,6 +311,10 @@ class Traffic(Policies):
                 if any(Labels(each.labels).match(selector) is not False for each in sources):
                     return None
         return False
+
+
+traffic_in: Final = cached_by_identity(Traffic, size=2)
+"""Returns the `Traffic` of the cluster before or after a change, and keeps its indexes."""
 
 
 def _may_be_proxy(source: PodSource) -> bool:

@@ -11,7 +11,7 @@ from kschedx.base.record import Record, cached_property
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.links.change import LinkedChange
-from kschedx.changes.detection.links.connections import DNS_PORT, Connection, Traffic
+from kschedx.changes.detection.links.connections import DNS_PORT, Connection, Traffic, traffic_in
 from kschedx.changes.detection.links.link import BrokenLink, LinkEnd
 from kschedx.changes.detection.links.policy_rules import (
     NAME_LABEL,
@@ -142,7 +142,7 @@ class Denial(Record, dict=True):
         pods = earlier and earlier.pods_for(self.direction)
         if earlier is None or pods is None:
             return None
-        traffic = Traffic(self.change.before)
+        traffic = traffic_in(self.change.before)
         for policy, _ in traffic.selecting(pods, self.direction):
             for index, rule in enumerate(rules_of(policy, self.direction)):
                 results = (traffic.covers(earlier, self.direction, p, rule) for p in earlier.ports)
@@ -227,7 +227,7 @@ class Denial(Record, dict=True):
         earlier = self.earlier.server if self.direction == "egress" else self.earlier.client
         if earlier is None or len(old_peers) != len(rule.peers):
             return None
-        before = Traffic(self.change.before)
+        before = traffic_in(self.change.before)
         for position, (old_peer, peer) in enumerate(zip(old_peers, rule.peers, strict=True)):
             if not before.is_peer(old_peer, policy.namespace, earlier):
                 continue

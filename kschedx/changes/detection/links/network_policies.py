@@ -15,6 +15,7 @@ from kschedx.changes.detection.links.connections import (
     Traffic,
     connections_of_addresses,
     connections_of_routes,
+    traffic_in,
 )
 from kschedx.changes.detection.links.denials import Denial
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
@@ -92,7 +93,7 @@ def find_links_of_routes(cluster: LinkedCluster, namespaces: Collection[str]) ->
 
 
 def _links(connections: Iterable[Connection], cluster: LinkedCluster) -> Iterator[Link]:
-    traffic = Traffic(cluster)
+    traffic = traffic_in(cluster)
     for connection in connections:
         is_allowed, direction = traffic.decide(connection)
         key = (
@@ -114,7 +115,7 @@ def explain(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | N
     earlier = old.connection if isinstance(old, _ConnectionLink) else None
     if earlier is None:
         earlier = _under_other_port_name(new.connection, change.before)
-        if earlier is not None and Traffic(change.before).decide(earlier)[0] is False:
+        if earlier is not None and traffic_in(change.before).decide(earlier)[0] is False:
             return None
     denial = Denial(new.connection, new.direction, new.traffic, earlier, change)
     return denial.as_broken_link()

@@ -130,7 +130,8 @@ class Policies:
 
     def __init__(self, cluster: LinkedCluster) -> None:
         self.cluster = cluster
-        self._selecting: dict[object, list[tuple[NetworkPolicy, bool | None]]] = {}
+        self._by_label: dict[str, dict[tuple[str, str] | None, list[NetworkPolicy]]] = {}
+        """For each namespace, its policies by one label that they require; None for no label."""
 
     def namespace_labels(self, name: str) -> Labels:
         namespace = self.cluster.snapshot.get(Namespace, name)
@@ -143,19 +144,28 @@ class Policies:
         self, pods: Pods, direction: Direction
     ) -> list[tuple[NetworkPolicy, bool | None]]:
         """Return the policies that limit the pods in a direction, each with True or None (may)."""
-        key = pods.namespace, frozenset(pods.labels.values.items()), pods.labels[1], direction
-        if key not in self._selecting:
-            self._selecting[key] = [
-                (policy, match)
-                for policy in self.cluster.objects(NetworkPolicy, pods.namespace)
-                if (
-                    policy.spec.limits_ingress
-                    if direction == "ingress"
-                    else policy.spec.limits_egress
-                )
-                and (match := pods.labels.match(policy.spec.pod_selector)) is not False
-            ]
-        return self._selecting[key]
+        selecting = []
+        for policy in self._candidates(pods):
+            spec = policy.spec
+            limits = spec.limits_ingress if direction == "ingress" else spec.limits_egress
+            if limits and (match := pods.labels.match(spec.pod_selector)) is not False:
+                selecting.append((policy, match))
+        return selecting
+
+    def _candidates(self, pods: Pods) -> Sequence[NetworkPolicy]:
+        """Return the policies that may select the pods. An index spares a look at all others."""
+        if not pods.labels.are_complete:
+            return self.cluster.objects(NetworkPolicy, pods.namespace)
+        if pods.namespace not in self._by_label:
+            index = self._by_label[pods.namespace] = {}
+            for policy in self.cluster.objects(NetworkPolicy, pods.namespace):
+                labels = policy.spec.pod_selector.match_labels.items()
+                fixed = (label for label in labels if not _LABEL_OF_ONE_POD.fullmatch(label[0]))
+                index.setdefault(max(fixed, default=None), []).append(policy)
+        index = self._by_label[pods.namespace]
+        labels_or_none = None, *pods.labels.values.items()
+        candidates = (policy for label in labels_or_none for policy in index.get(label, ()))
+        return sorted(candidates, key=lambda policy: policy.name)
 
     def allow(
         self, pods: Pods, direction: Direction, fits: Callable[[Rule], bool | None]
