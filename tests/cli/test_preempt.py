@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.input.files.list_annotations import LACKS_PODS
+from kschedx.input.files.saved_annotations import LACKS_PODS
 from tests.form import form_faults
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, deployment, node, pod

@@ -35,7 +35,7 @@ from kschedx.model.ecosystem.owner_kind import RESOURCES
 from kschedx.model.snapshot.custom_resources import TYPES
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.objects.rollout_intent import RolloutIntent, next_restart_time
+from kschedx.replay.apiserver.method import RolloutIntent, next_restart_time
 from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.validation.formats import RESOURCE_NAME
 from kschedx.replay.apiserver.write import Refused, Write

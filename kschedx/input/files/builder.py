@@ -23,7 +23,8 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names, printable
 from kschedx.input.files.limits import ByteBudget
-from kschedx.input.files.list_annotations import (
+from kschedx.input.files.old_versions import to_current_version, with_original_version
+from kschedx.input.files.saved_annotations import (
     ASKED,
     COMPLETE,
     HISTORY,
@@ -31,13 +32,13 @@ from kschedx.input.files.list_annotations import (
     LACKS_WARNINGS,
     LIST_ANNOTATIONS,
     REDACTED,
+    SAVED_KEYS,
     SWITCHES,
     TAKEN_AT,
     UNREAD,
     VERSION,
+    annotations_to_facts,
 )
-from kschedx.input.files.old_versions import to_current_version, with_original_version
-from kschedx.input.files.saved_annotations import SAVED_KEYS, annotations_to_facts
 from kschedx.model.api.convert import WrongTypeError, convert, keep_string_spellings
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object, ObjectMeta
 from kschedx.model.api.metrics import PodMetrics

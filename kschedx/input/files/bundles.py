@@ -16,7 +16,7 @@ from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
-from kschedx.input.files.list_annotations import VERSION
+from kschedx.input.files.saved_annotations import VERSION
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.kinds import Kind
 

@@ -24,7 +24,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import printable_json
 from kschedx.input.files import tables
-from kschedx.input.files.list_annotations import (
+from kschedx.input.files.saved_annotations import (
     ASKED,
     COMPLETE,
     HISTORY,
@@ -35,8 +35,8 @@ from kschedx.input.files.list_annotations import (
     TAKEN_AT,
     UNREAD,
     VERSION,
+    facts_to_annotations,
 )
-from kschedx.input.files.saved_annotations import facts_to_annotations
 from kschedx.input.redact import public_words
 from kschedx.model.api.node import Node, shorten_image_digest
 from kschedx.model.api.storage import StorageClass

@@ -22,9 +22,8 @@ import msgspec
 from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.input.files.list_annotations import LIST_ANNOTATIONS
 from kschedx.input.files.save import trim_snapshot
-from kschedx.input.files.saved_annotations import SAVED_KEYS
+from kschedx.input.files.saved_annotations import LIST_ANNOTATIONS, SAVED_KEYS
 from kschedx.input.redact import public_words, selectors
 from kschedx.input.redact.composed_names import composed_names
 from kschedx.input.redact.pseudonyms import (

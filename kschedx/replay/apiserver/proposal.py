@@ -33,14 +33,13 @@ from kschedx.replay.apiserver.merging.workload_updates import (
     update_of,
     update_of_saved,
 )
-from kschedx.replay.apiserver.method import WriteMethod
+from kschedx.replay.apiserver.method import NO_INTENT, RolloutIntent, WriteMethod
 from kschedx.replay.apiserver.objects.documents import (
     typed_with_defaults,
     typed_without_defaults,
     with_string_data_encoded,
 )
 from kschedx.replay.apiserver.objects.named import RequestedObject
-from kschedx.replay.apiserver.objects.rollout_intent import NO_INTENT, RolloutIntent
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.write import schema_in
 

@@ -55,7 +55,7 @@ from kschedx.replay.apiserver.merging.cron_jobs import with_marked_template
 from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
 from kschedx.replay.apiserver.merging.merge import without_ignored_nulls
 from kschedx.replay.apiserver.merging.new_version import propose_version
-from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
+from kschedx.replay.apiserver.method import NO_INTENT, ApplyMode, RolloutIntent, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import (
     add_start_settings,
     containers_in,
@@ -67,7 +67,6 @@ from kschedx.replay.apiserver.objects.known import KnownObjects
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
 from kschedx.replay.apiserver.objects.revisions import Revisions
-from kschedx.replay.apiserver.objects.rollout_intent import NO_INTENT, RolloutIntent
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.api_versions import refusal_if_not_served

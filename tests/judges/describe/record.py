@@ -25,7 +25,7 @@ from typing import Final
 
 import yaml
 
-from kschedx.input.files.list_annotations import TAKEN_AT
+from kschedx.input.files.saved_annotations import TAKEN_AT
 from kschedx.model.cluster.clock import calendar_at_latest_time
 from kschedx.model.snapshot.kinds import kind_of
 from tests.case_files import REPORT_CASES

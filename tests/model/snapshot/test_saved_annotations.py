@@ -5,7 +5,7 @@ from importlib import import_module
 from pathlib import Path
 
 import kschedx
-from kschedx.input.files.list_annotations import LIST_ANNOTATIONS
+from kschedx.input.files.saved_annotations import LIST_ANNOTATIONS
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
 
 READS = re.compile(r"annotations\.get\(([A-Z_]+)\b|\b([A-Z_]+) (?:not )?in [\w.]*annotations\b")

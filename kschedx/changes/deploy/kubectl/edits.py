@@ -37,12 +37,12 @@ from kschedx.replay.apiserver.merging.patches import (
     merge_patched,
     strategically_patched,
 )
-from kschedx.replay.apiserver.objects.documents import containers_in, pod_spec_in
-from kschedx.replay.apiserver.objects.rollout_intent import (
+from kschedx.replay.apiserver.method import (
     NO_INTENT,
     RolloutIntent,
     next_restart_time,
 )
+from kschedx.replay.apiserver.objects.documents import containers_in, pod_spec_in
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import schema_in
