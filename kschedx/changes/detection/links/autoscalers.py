@@ -124,7 +124,6 @@ def explain_missing_workload(
         clause=clause,
         cause=f"it names {missing.kind} {missing.name}, which "
         f"{'the change deletes' if old else absence}",
-        is_certain=bool(old) or (is_settled and not may_be_made),
     )
 
 

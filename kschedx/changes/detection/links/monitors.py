@@ -247,7 +247,8 @@ class _LostPort(NamedTuple):
         ports = _ports_of(target, self.endpoint, self.change.after) or []
         moved = self._moved_port(target, ports)
         states = {_state_of(each, targets, self.change.after) for each in _endpoints(self.after)}
-        if moved is None and states != {LinkState.BROKEN}:
+        has_other_port = states != {LinkState.BROKEN}
+        if moved is None and has_other_port:
             return None  # a list of ports has only got shorter
         is_service = isinstance(target.subject, Service)
         asks_service = is_service and self.endpoint.field == "port"
@@ -263,7 +264,7 @@ class _LostPort(NamedTuple):
             target=LinkEnd(target.name, field),
             stayed_behind=self.link.source,
             clause=f"{without_api_group(name)} would {'no longer' if self.before else 'not'} "
-            f"find {target.description}",
+            f"find {'all its ports in ' if has_other_port else ''}{target.description}",
             cause=f"it asks for the port {self.endpoint.value}, "
             f"but {'the Service has' if asks_service else 'the pods have'} {actual}",
         )

@@ -99,6 +99,20 @@ def storage():
     return claim, volume | {"spec": spec}
 
 
+def by_tier(*tiers):
+    expression = {"key": "tier", "operator": "In", "values": list(tiers)}
+    spec = {"maxUnavailable": 1, "selector": {"matchExpressions": [expression]}}
+    return budget() | {"spec": spec}
+
+
+def with_port(name):
+    ports = [*service()["spec"]["ports"], {"name": name, "port": 9000}]
+    return merged(service(), ["spec"], {"ports": ports})
+
+
+TWO_PORTS = merged(
+    service_monitor(), ["spec"], {"endpoints": [{"port": "metrics"}, {"port": "admin"}]}
+)
 ACCOUNT = manifest("v1", "ServiceAccount", "store")
 AS_STORE = app(serviceAccountName="store")
 CPU = autoscaler(utilization())
@@ -113,6 +127,25 @@ INIT_MOUNT = {
 CASES = {
     "budget: the label moves": ([app(), budget()], [app(tier="web")], "PodDisruptionBudget"),
     "budget: the selector slips": ([app(), budget()], [budget(tier="frnt")], "tier=frnt"),
+    "budget: the selector goes": (
+        [app(), budget()],
+        [merged(budget(), ["spec"], {"selector": None})],
+        "without a selector",
+    ),
+    "budget: an expression": ([app(), by_tier("front")], [app(tier="web")], "tier in (front)"),
+    "budget: a wide expression": ([app(), by_tier("front", "web")], [app(tier="web")], None),
+    "budget: new, for a label of running pods": ([], [app(), budget(app="new", role="a")], None),
+    "monitor: one of two ports is renamed": (
+        [app(), with_port("admin"), TWO_PORTS],
+        [with_port("debug")],
+        "all its ports in Service",
+    ),
+    "monitor: one of two ports goes": ([app(), with_port("admin"), TWO_PORTS], [service()], None),
+    "monitor: a pattern": (
+        [app(), service(), service_monitor(endpoint={"port": "metrics|http"})],
+        [service(port="http")],
+        None,
+    ),
     "budget: both move": ([app(), budget()], [app(tier="web"), budget(tier="web")], None),
     "budget: it was empty before": ([app(), budget(tier="x")], [app(tier="web")], None),
     "budget: it keeps other pods": (
