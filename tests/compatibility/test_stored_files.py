@@ -2,7 +2,7 @@
 
 import gzip
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -48,6 +48,7 @@ SNAPSHOTS = {
     "e9ed7ccc/scaler.json": ("e9ed7ccc/scaler.json", 1),
     "c8b82829/revisions.json": ("c8b82829/revisions.json", 1),
     "2d5d63e13/policies.json": ("2d5d63e13/policies.json", 0),
+    "a376556bf/links.json": ("a376556bf/links.json", 0),
 }
 
 
@@ -246,3 +247,28 @@ def test_an_old_snapshot_shows_which_fields_a_policy_reads(
 
     assert run(["try", "-f", file, "-o", "json", f"kubectl -n prod {command}"]) == 0
     assert json.loads(capsys.readouterr().out)["assessment"]["verdict"] == verdict
+
+
+OTHER_PORT = '{"spec": {"ports": [{"name": "www", "port": 81, "targetPort": 8080}]}}'
+
+
+@pytest.mark.parametrize(
+    ("command", "objects"),
+    [
+        (
+            f"patch svc store --type=merge -p '{OTHER_PORT}'",
+            ("Ingress shop/store", "HTTPRoute edge/store", "GRPCRoute shop", "ServiceMonitor shop"),
+        ),
+        ("delete svc cache", ("Deployment shop/store",)),  # a variable has its address
+    ],
+)
+def test_links_of_an_old_snapshot_are_read(
+    command: str, objects: Sequence[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    file = str(FOLDER / "a376556bf" / "links.json")
+
+    run(["try", "-f", file, "--no-fixes", "-o", "json", f"kubectl -n shop {command}"])
+
+    risks = json.loads(capsys.readouterr().out)["assessment"]["risks"]
+    messages = " ".join(risk["message"] for risk in risks if risk["code"] == "broken-link")
+    assert [name for name in objects if name not in messages] == []
