@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from kschedx.base.similar import likely_intended_name
-from kschedx.base.words import join_few_names
+from kschedx.base.words import noun_and_names
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
@@ -229,7 +229,7 @@ def explain_stated_port(
         fact = f"that is the port of the pods, and the Service has port {right.port}"
     else:
         numbers = list(map(str, sorted(_port_numbers(service))))
-        fact = f"the Service has only port{'s' * (len(numbers) > 1)} {join_few_names(numbers)}"
+        fact = f"the Service has only {noun_and_names('port', numbers)}"
     verb = "implies" if used.address.is_port_implied else "names"
     clause = f"{used.client.name} would {'no longer' if old else 'not'} reach {used.service_name}"
     cause = f"{used.own_place} {verb} port {number}, but {fact}"

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from kschedx.base.record import Record, cached_property
-from kschedx.base.words import join_few_names
+from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.links.change import LinkedChange
 from kschedx.changes.detection.links.connections import DNS_PORT, Connection, Traffic, traffic_in
@@ -183,10 +183,9 @@ class Denial(Record, dict=True):
             return None
         if allows_port(rule, port, self.connection.server) is not False:
             return None
-        allowed = join_few_names([_describe_port(entry) for entry in rule.ports])
+        allowed = noun_and_names("port", [_describe_port(entry) for entry in rule.ports])
         wanted = _describe_port(NetworkPolicyPort(port.protocol, port.number))
-        plural = "s" * (len(rule.ports) > 1)
-        cause = f"its rule allows port{plural} {allowed}, but the requests go to port {wanted}"
+        cause = f"its rule allows {allowed}, but the requests go to port {wanted}"
         if port.of_service not in (None, port.number):
             cause += " of the pods"
         path: Address = "spec", self.direction, index, "ports"

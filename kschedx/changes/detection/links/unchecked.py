@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from kschedx.base.words import join_few_names
+from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.deploy.link_ends import typed_link_end
 from kschedx.changes.detection.links import plugin_policies
@@ -43,7 +43,7 @@ def _doubts_about_plugin_policies(change: LinkedChange) -> Iterator[Doubt]:
             if plugin_policies.may_select(policy, Pods(pod.namespace, Labels(pod.labels)))
         }
         if selected:
-            places = f"namespace{'s' * (len(selected) > 1)} {join_few_names(sorted(selected))}"
+            places = noun_and_names("namespace", sorted(selected))
             name = write.name if kind.namespaced else ObjectName(kind.kind, "", write.name.name)
             plugin = "Cilium" if issubclass(kind.type, CiliumPolicy) else "Calico"
             origin = RiskOrigin(

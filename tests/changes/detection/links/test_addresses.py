@@ -5,35 +5,16 @@ import json
 import pytest
 
 from tests.changes.detection.links.app import Case, added, assessment_of, removed, variable
+from tests.changes.detection.links.clients import CACHE_URL, WITH_IP, caution, client, links_in
 from tests.questions import ask
 
 NO_INGRESS = removed("Ingress", "store")
-NO_POLICY = removed("NetworkPolicy", "cache")
-WITH_IP = "  clusterIP: None\n", ""
 CACHE_PORT = "port: 6379, targetPort", "port: 6380, targetPort"
 STORE_PORT = "port: 80, targetPort", "port: 8000, targetPort"
 NEW_SERVICE = """apiVersion: v1
 kind: Service
 metadata: {name: api, namespace: shop}
 spec: {ports: [{port: 81}]}"""
-CACHE_URL = "redis://cache.shop.svc:6379"
-
-
-def client(value, namespace="shop", replicas=1):
-    """Return the replacement that adds a Deployment whose argument has an address."""
-    return added(f"""apiVersion: apps/v1
-kind: Deployment
-metadata: {{name: report, namespace: {namespace}}}
-spec:
-  replicas: {replicas}
-  selector: {{matchLabels: {{app: report}}}}
-  template:
-    metadata: {{labels: {{app: report}}}}
-    spec: {{containers: [{{name: main, image: "report:1", args: ["--store={value}"]}}]}}""")
-
-
-def caution(*replacements, says, before=()):
-    return Case(*replacements, verdict="caution", says=says, before=before)
 
 
 CASES = {
@@ -86,10 +67,6 @@ CASES = {
 @pytest.mark.parametrize("name", CASES)
 def test_an_address_is_a_risk_only_if_the_change_breaks_it(name, tmp_path):
     CASES[name].verify(tmp_path)
-
-
-def links_in(assessment):
-    return [risk["message"] for risk in assessment["risks"] if risk["code"] == "broken-link"]
 
 
 def saved(case, folder, *options):

@@ -11,7 +11,7 @@ from tests.changes.detection.links.app import (
     assessment_of,
     removed,
 )
-from tests.changes.detection.links.test_addresses import (
+from tests.changes.detection.links.clients import (
     CACHE_URL,
     WITH_IP,
     caution,
