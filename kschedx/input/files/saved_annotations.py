@@ -5,6 +5,7 @@ the annotation "kschedx.io/growth". No other module knows these keys.
 """
 
 from collections.abc import Callable, Iterable, Mapping
+from functools import cache, lru_cache
 from typing import Any, Final
 
 from msgspec import json
@@ -82,9 +83,14 @@ class _SavedFact(Record):
 def _as_json(field: str, value_type: Any) -> _SavedFact:
     return _SavedFact(
         field,
-        parse=lambda text: json.decode(text, type=value_type),
+        parse=lambda text: _decoder(value_type).decode(text),
         format=lambda value: json.encode(value).decode(),
     )
+
+
+@cache
+def _decoder(value_type: Any) -> json.Decoder[Any]:
+    return json.Decoder(value_type)
 
 
 def _parse_list(text: str) -> tuple[str, ...]:
@@ -137,6 +143,12 @@ SAVED_FACTS: Final[Mapping[str, _SavedFact]] = {
 SAVED_KEYS: Final = frozenset(SAVED_FACTS)
 
 
+@lru_cache(maxsize=4096)
+def _parse(key: str, text: str) -> Any:
+    """Return the value in an annotation. Many workloads have equal texts, and share one value."""
+    return SAVED_FACTS[key].parse(text)
+
+
 def annotations_to_facts(item: T, source: Source) -> T:
     """Return an object from a snapshot file with facts in place of kschedx's annotations.
 
@@ -151,7 +163,7 @@ def annotations_to_facts(item: T, source: Source) -> T:
             annotations[key] = text
             continue
         try:
-            values[fact.field] = fact.parse(text)
+            values[fact.field] = _parse(key, text)
         except (ValueError, RecursionError) as error:
             problem = f"the annotation {key} is not as kschedx snapshot writes it"
             raise KschedxError(
