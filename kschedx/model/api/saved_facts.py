@@ -1,7 +1,8 @@
 """The types of the facts that a snapshot file saves about an object.
 
 A snapshot has only some fields of each object. What kschedx needs of the others, such as when a
-workload last got more replicas, is worked out before saving and kept in `ObjectFacts`.
+workload last got more replicas, is worked out before saving and kept in `ObjectFacts`. Manifests
+and simulated writes carry some of these facts too, such as the `StartSettings` of their pods.
 
 These types are part of the file format: a field may be added, but not renamed or removed.
 """

@@ -36,6 +36,29 @@ def test_annotation_becomes_a_fact_and_is_written_as_it_was(tmp_path):
     assert written.facts is NO_FACTS
 
 
+@pytest.mark.parametrize(
+    ("name", "text", "field", "value"),
+    [
+        ("kind-names", "certificates,cert", "kind_names", ("certificates", "cert")),
+        ("requires", "[]", "requirements", ()),
+        ("security", "", "security_traits", set()),
+        (
+            "security",
+            "privileged=/containers/0",
+            "security_traits",
+            {("privileged", "/containers/0")},
+        ),
+        ("written-by", "a.io=x,b.io=y", "writers", (("a.io", "x"), ("b.io", "y"))),
+    ],
+)
+def test_list_is_read_and_written_again_even_if_it_is_empty(name, text, field, value, tmp_path):
+    annotations = {f"kschedx.io/{name}": text}
+    item = read(tmp_path, annotations)
+
+    assert getattr(item.metadata.facts, field) == value
+    assert facts_to_annotations(item).metadata.annotations == annotations
+
+
 def test_manifest_cannot_set_a_fact(tmp_path):
     assert read(tmp_path, GROWTH, added_to="shop").metadata.facts is NO_FACTS
 
