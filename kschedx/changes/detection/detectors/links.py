@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.service_doubts import ABOUT_TRAFFIC
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import (
     ChangeOutcome,
@@ -25,7 +26,7 @@ from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 
 if TYPE_CHECKING:
     from kschedx.changes.detection.links.change import LinkedChange
-    from kschedx.changes.detection.links.link import BrokenLink, Link, LinkKind
+    from kschedx.changes.detection.links.link import BrokenLink, Link, LinkKind, LostEndpoints
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
@@ -34,14 +35,17 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         return
     # Imported here, because a drain or a failure writes no object.
     from kschedx.changes.detection.links.change import LinkedChange
+    from kschedx.changes.detection.links.link import LostEndpoints
     from kschedx.changes.detection.links.resolver import links_broken_by
     from kschedx.changes.detection.links.unchecked import doubts_about_traffic
 
     linked = LinkedChange.of(change)
     yield from doubts_about_traffic(linked)
     for kind, link, explanation in links_broken_by(linked):
-        if isinstance(explanation, Risk | Doubt):
+        if isinstance(explanation, Doubt):
             yield explanation
+        elif isinstance(explanation, LostEndpoints):
+            yield _endpoints_risk(explanation, linked)
         else:
             yield _as_risk(explanation, kind, link, linked)
 
@@ -83,3 +87,18 @@ def _as_risk(broken: BrokenLink, kind: LinkKind, link: Link, change: LinkedChang
         is_mild=verdict is Verdict.CAUTION,
         outcome_override=ChangeOutcome.STUCK if verdict is Verdict.STUCK else None,
     )
+
+
+def _endpoints_risk(lost: LostEndpoints, change: LinkedChange) -> Risk:
+    """Return the risk that a Service loses its endpoints.
+
+    It is reported at the Service's manifest if the change writes that, and else at the workload's.
+    """
+    service = lost.origin.object
+    if service in change.written:
+        origin = replace(lost.origin, about=ABOUT_TRAFFIC)
+    else:
+        origin = replace(lost.origin, object=lost.workload, about=str(service))
+    risk = Risk.of(RiskCode.NO_ENDPOINTS, RiskTopic.NO_ENDPOINTS, origin)
+    subject = RiskSubject.of(Aspect.SERVICE, service)
+    return replace(risk, workload=None, affected_objects=(service,), subject=subject)

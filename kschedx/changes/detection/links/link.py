@@ -10,9 +10,9 @@ from enum import Enum, StrEnum, auto
 from kschedx.base.record import Record
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
-from kschedx.changes.verdicts.origin import SuspectField
+from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.repairs import Repairable
-from kschedx.changes.verdicts.risk import Issue, Verdict
+from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.rows.row import Row
@@ -74,6 +74,17 @@ class BrokenLink(Repairable, kw_only=True):
     """The verdict if it is not that of the kind of link."""
 
 
+class LostEndpoints(Record):
+    """A Service that no longer leads to the pods of a workload. Its risk is `no-endpoints`."""
+
+    origin: RiskOrigin
+    """The words and the suspect fields. Its object is the Service."""
+    workload: ObjectName
+
+
+LinkFinding = BrokenLink | LostEndpoints | Doubt
+
+
 class Moment(Enum):
     """The time at which a link must hold."""
 
@@ -113,10 +124,10 @@ class LinkCode(StrEnum):
 
 FindLinks = Callable[[LinkedCluster, Collection[str]], Iterable[Link]]
 """A function that resolves the links which have an end in one of these namespaces."""
-ExplainLink = Callable[[Link | None, Link, LinkedChange], BrokenLink | Issue | None]
+ExplainLink = Callable[[Link | None, Link, LinkedChange], LinkFinding | None]
 """A function that gets a link before a change (None if it is new), and as the change breaks it.
 
-It returns None if the case is harmless, and a risk or a doubt if that has a code of its own.
+It returns None if the case is harmless, and a doubt if the input cannot decide it.
 """
 
 

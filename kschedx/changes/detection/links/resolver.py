@@ -11,15 +11,14 @@ from kschedx.base.record import replace
 from kschedx.changes.detection.links.change import LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import (
-    BrokenLink,
     FindLinks,
     Link,
+    LinkFinding,
     LinkKind,
     LinkState,
     Moment,
 )
 from kschedx.changes.detection.links.table import LINK_KINDS
-from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.version_labels import VERSION_LABELS
@@ -30,7 +29,7 @@ class Breakage(NamedTuple):
 
     kind: LinkKind
     link: Link
-    explanation: BrokenLink | Issue
+    explanation: LinkFinding
 
 
 class NeededKind(NamedTuple):

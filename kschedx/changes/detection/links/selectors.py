@@ -141,7 +141,8 @@ class EmptySelector(NamedTuple):
         keys = self._unmatched_keys(target)
         is_pods = isinstance(target.subject, PodSource)
         is_template = isinstance(target.subject, PodSource) and target.name.kind != Pod.kind_name
-        labels_path = ("spec", "template") * is_template + ("metadata", "labels")
+        holder = ("spec", "template") if is_template else ()
+        labels_path = *holder, "metadata", "labels"
         selector_path = (*_SELECTOR_PATH, keys[0]) if keys else _SELECTOR_PATH[:2]
         source = LinkEnd(self.owner, SuspectField(selector_path))
         return BrokenLink(

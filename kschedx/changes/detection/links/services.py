@@ -22,14 +22,12 @@ from kschedx.changes.detection.endpoints import (
 from kschedx.changes.detection.facts import SelectsOldRevision
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
-from kschedx.changes.detection.links.link import Link, LinkEnd, LinkState
-from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.detection.service_doubts import ABOUT_TRAFFIC, port_field, service_doubt
+from kschedx.changes.detection.links.link import Link, LinkEnd, LinkState, LostEndpoints
+from kschedx.changes.detection.service_doubts import port_field, service_doubt
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair, Repairable
-from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
-from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
+from kschedx.changes.verdicts.risk import Doubt
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.admission.webhooks import service_pods
@@ -86,7 +84,7 @@ def _port_links(
         yield Link(key._replace(container=container), source, None, LinkState.BROKEN)
 
 
-def explain(old: Link | None, new: Link, change: LinkedChange) -> Issue | None:
+def explain(old: Link | None, new: Link, change: LinkedChange) -> LostEndpoints | Doubt | None:
     """Explain how a Service that has had pods loses them, or one of its ports."""
     assert isinstance(new.key, _Key)
     service = _KeptService.of(new.key.service, change)
@@ -100,10 +98,12 @@ def explain_later_loss(old: Link | None, new: Link, change: LinkedChange) -> Dou
     if service is None or not service.has_stuck_workload or service.is_broken_already:
         return None
     loss = service.explain(new.key, is_rolled_out=True)
-    if not isinstance(loss, Risk):
+    if not isinstance(loss, LostEndpoints):
         return None
     what = "would lose endpoints once the rollout completes"
-    return service_doubt(service.old, what, loss.cause, subject=Uncertainty.LATER_ENDPOINTS.of())
+    return service_doubt(
+        service.old, what, loss.origin.label, subject=Uncertainty.LATER_ENDPOINTS.of()
+    )
 
 
 class _KeptService(Record, dict=True):
@@ -150,7 +150,7 @@ class _KeptService(Record, dict=True):
         pods = (backend.pod for backend in selected)
         return self.endpoints.lost_ports(self.old, self.new, self.served, pods)
 
-    def explain(self, key: _Key, *, is_rolled_out: bool) -> Issue | None:
+    def explain(self, key: _Key, *, is_rolled_out: bool) -> LostEndpoints | Doubt | None:
         """Return the issue of one broken link of the Service; None if it does no harm."""
         endpoints = self.endpoints
         if not key.port:
@@ -163,7 +163,9 @@ class _KeptService(Record, dict=True):
             return self._explain_lost_port(port, selected[0]) if port is lost[0] else None
         return self._explain_taken_port(port, selected) if key.container else None
 
-    def _explain_taken_port(self, port: ServicePort, selected: list[Backend]) -> Risk | None:
+    def _explain_taken_port(
+        self, port: ServicePort, selected: list[Backend]
+    ) -> LostEndpoints | None:
         """Return the risk that another container takes over a named targetPort; None if none does.
 
         If several containers have a port with that name, the first one gets the traffic. If the
@@ -203,10 +205,10 @@ class _KeptService(Record, dict=True):
                     replace(port_field(port), object=name),
                 ),
             )
-            return _service_risk(origin, workload, endpoints.change)
+            return LostEndpoints(origin, workload)
         return None
 
-    def _explain_no_pods(self, backends: list[Backend]) -> Issue | None:
+    def _explain_no_pods(self, backends: list[Backend]) -> LostEndpoints | Doubt | None:
         """Return why the Service selects none of `backends`; None if its pods are simply gone."""
         if self._has_same_selector and any(map(self.endpoints.is_released, self.served)):
             # The controller replaces a relabelled pod. That is not simulated, and a doubt already.
@@ -241,11 +243,11 @@ class _KeptService(Record, dict=True):
             path = ("spec", "selector", key)
             repair = Repair((FieldValue(origin.object, path, pod.labels[key]),))
             origin = replace(origin, facts=Repairable((repair,)))
-        return _service_risk(origin, workload, self.endpoints.change)
+        return LostEndpoints(origin, workload)
 
     def _explain_old_revision(
         self, workload: ObjectName, key: str, backends: list[Backend]
-    ) -> Issue:
+    ) -> LostEndpoints | Doubt:
         """Return the issue of a selector that fails only on `key`, the label of a template hash."""
         other_labels = dict(self.new.spec.selector)
         selected_hash = other_labels.pop(key)
@@ -265,7 +267,7 @@ class _KeptService(Record, dict=True):
         matched = {name for name, pod in backends if other_labels.items() <= pod.labels.items()}
         if other_labels and matched == {workload}:
             origin = replace(origin, facts=SelectsOldRevision(origin.object, key))
-        return _service_risk(origin, workload, self.endpoints.change)
+        return LostEndpoints(origin, workload)
 
     def _describe_mismatch(
         self, workload: ObjectName, unmatched: Mapping[str, str], predicate: str
@@ -290,7 +292,7 @@ class _KeptService(Record, dict=True):
             ),
         )
 
-    def _explain_lost_port(self, port: ServicePort, backend: Backend) -> Issue:
+    def _explain_lost_port(self, port: ServicePort, backend: Backend) -> LostEndpoints | Doubt:
         """Return the issue of a port of the Service whose named targetPort `backend` lacks."""
         workload, pod = backend
         name = ObjectName.of(self.new)
@@ -334,26 +336,10 @@ class _KeptService(Record, dict=True):
             path = "spec", "ports", f"[{port.port}]", "targetPort"
             repair = Repair((FieldValue(name, path, new_name),), "the new name of that port")
             origin = replace(origin, facts=Repairable((repair,)))
-        return _service_risk(origin, workload, self.endpoints.change)
+        return LostEndpoints(origin, workload)
 
 
 def _port_name_field(container: str, port: ServicePort) -> SuspectField:
     """Return the field of a pod template that gives a container's port the targetPort's name."""
     named = Where(("name",), str(port.target_port))
     return suspects.in_pod("containers", Where(("name",), container), "ports", named, "name")
-
-
-def _service_risk(origin: RiskOrigin, workload: ObjectName, change: ChangeResult) -> Risk:
-    """Return the risk that the Service `origin.object` loses the endpoints of `workload`.
-
-    The risk is reported at the Service's manifest if the change writes that, and otherwise at the
-    workload's manifest.
-    """
-    service = origin.object
-    if any(write.name == service for write in change.writes):
-        origin = replace(origin, about=ABOUT_TRAFFIC)
-    else:
-        origin = replace(origin, object=workload, about=str(service))
-    risk = Risk.of(RiskCode.NO_ENDPOINTS, RiskTopic.NO_ENDPOINTS, origin)
-    subject = RiskSubject.of(Aspect.SERVICE, service)
-    return replace(risk, workload=None, affected_objects=(service,), subject=subject)
