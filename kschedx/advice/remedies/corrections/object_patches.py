@@ -10,7 +10,8 @@ from typing import Any, Final, Self
 
 from kschedx.advice.edits.edit import Edit, Step
 from kschedx.advice.edits.rollback import CorrectChange
-from kschedx.advice.kubectl.diffs import Diff, diff_of, source_row
+from kschedx.advice.kubectl.as_written import ITEM_KEYS
+from kschedx.advice.kubectl.diffs import Diff, changed_keys, diff_of, source_row
 from kschedx.advice.trials.as_printed import PAUSE_SECONDS
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.accounting import without_api_group
@@ -86,7 +87,7 @@ class ObjectPatch(Record):
 
     @property
     def diff(self) -> Diff:
-        return diff_of(heading_of(self.name), self.old_document, self.new_document)
+        return diff_of_values(self.name, self.old_document, self.new_document)
 
     def complete_step(self, step: Step, cluster: Snapshot) -> Step:
         """Return `step` with this patch.
@@ -135,9 +136,29 @@ class CompleteChange(CorrectChange):
         return hash(self.clause)  # a document has no hash
 
 
-def heading_of(name: ObjectName) -> str:
-    """Return the name of an object as the heading of a diff has it, such as "HTTPRoute store"."""
-    return f"{without_api_group(name).kind} {name.name}"
+def diff_of_values(name: ObjectName, old: Any, new: Any) -> Diff:
+    """Return the diff of two versions of an object, with no field beside the changed ones."""
+    return diff_of(f"{without_api_group(name).kind} {name.name}", *_only_differences(old, new))
+
+
+def _only_differences(old: Any, new: Any) -> tuple[Any, Any]:
+    """Remove the fields that a changed mapping keeps, apart from those that identify it.
+
+    A diff shows a short item of a list whole, and a monitor's `path` may have a token in it.
+    """
+    if old == new:
+        return old, new
+    if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        items = list(map(_only_differences, old, new))
+        return [item for item, _ in items], [item for _, item in items]
+    if not (isinstance(old, dict) and isinstance(new, dict)):
+        return old, new
+    kept = {*changed_keys(old, new), *ITEM_KEYS}
+    pairs = {key: _only_differences(old.get(key), new.get(key)) for key in kept}
+    return (
+        {key: pairs[key][0] for key in old if key in kept},
+        {key: pairs[key][1] for key in new if key in kept},
+    )
 
 
 def patches_of(edit: Edit) -> tuple[ObjectPatch, ...]:

@@ -12,11 +12,11 @@ from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, waiting_step
 from kschedx.advice.fix import Fix, FixContext
-from kschedx.advice.kubectl.diffs import Diff, diff_of
+from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedies.corrections.object_patches import (
     CompleteChange,
     ObjectPatch,
-    heading_of,
+    diff_of_values,
     rows_on_patches,
     stored_version,
     with_values,
@@ -70,7 +70,7 @@ class RequestEdit(Record):
 
     @property
     def diff(self) -> Diff:
-        return diff_of(heading_of(self.write.name), *self.documents)
+        return diff_of_values(self.write.name, *self.documents)
 
     @property
     def row(self) -> Row:

@@ -7,17 +7,21 @@ empty, and what it writes there is lost with the container.
 from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
+from kschedx.base.words import noun_and_names
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
 from kschedx.changes.detection.suspects import in_pod
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
+from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.api.field_paths import Path, field_at
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
 from kschedx.model.snapshot.field_path import Where
+from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
 
 
 class _Claim(NamedTuple):
@@ -90,9 +94,36 @@ def explain(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | D
         origin = RiskOrigin(workload, f"{workload} may stop using {what}", why, about=claim.name)
         return Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
     return BrokenLink(
+        (_mount_again(workload, _volumes_by_claim(source.item)[claim], change),),
         source=new.source,
         target=LinkEnd(workload, in_pod("containers", "volumeMounts")),
         stayed_behind=new.source,
         clause=f"{workload} would stop using {what}",
         cause=f"{cause} any more",
     )
+
+
+def _mount_again(workload: ObjectName, volumes: Collection[str], change: LinkedChange) -> Repair:
+    """Return the repair that puts the lost mounts back; in words, if the input lacks them."""
+    action = f"mount {noun_and_names('volume', list(volumes))} again in {workload}"
+    write = next((write for write in change.result.writes if write.name == workload), None)
+    if write is None or workload.kind not in POD_SPEC_PATHS:
+        return Repair(action=action)
+    old = write.last_applied or write.before.document
+    spec_path = tuple(POD_SPEC_PATHS[workload.kind].split("/")[1:])
+    values = []
+    for container_path in _container_paths(old, spec_path):
+        if field_at(write.after.document, container_path) is None:
+            continue
+        for field, key in (("volumeMounts", "mountPath"), ("volumeDevices", "devicePath")):
+            for mount in field_at(old, (*container_path, field)) or ():
+                if mount.get("name") in volumes:
+                    path = *container_path, field, f"[{mount.get(key)}]"
+                    values.append(FieldValue(workload, path, mount))
+    return Repair(tuple(values), action=action)
+
+
+def _container_paths(document: object, spec_path: Path) -> Iterator[Path]:
+    for field in ("initContainers", "containers"):
+        for container in field_at(document, (*spec_path, field)) or ():
+            yield *spec_path, field, f"[{container.get('name')}]"

@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from tests.changes.detection.links.app import LIVE, PORT, READY, TARGET, Case
+from tests.changes.detection.links.app import LIVE, PORT, READY, TARGET, Case, added
 from tests.input.repository.trees import commit, git, needs_programs, write
 from tests.questions import ask
 
@@ -157,3 +157,32 @@ def test_the_patch_of_check_goes_into_the_values_or_the_overlay(
     assert f"In git  change {file}:" in before.err
     assert before.out.count("diff --git") == 1
     assert "broken-link" not in ask(*command).out
+
+
+def test_the_diff_shows_no_field_beside_the_one_to_change(tmp_path):
+    monitor = """\
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata: {name: store, namespace: shop}
+spec:
+  selector: {matchLabels: {app: store}}
+  podMetricsEndpoints: [{port: http, path: /m/hunter2}]"""
+    case = Case(("{name: http, container", "{name: web, container"), before=[added(monitor)])
+
+    fix = fixes_of(case, tmp_path)[0]
+
+    assert fix["action"] == "Set port to web in PodMonitor shop/store"
+    assert "hunter2" not in json.dumps(fix)
+
+
+def test_simulate_upgrade_gives_the_repair_in_words(tmp_path):
+    case = Case(*MOVED)
+    _, *cluster, _ = case.commands(tmp_path)["try"]
+    (tmp_path / "new.yaml").write_text(
+        next(each for each in case.new.split("---\n") if "\nkind: Deployment" in each)
+    )
+
+    screen = ask("simulate-upgrade", *cluster, "--to", str(tmp_path / "new.yaml")).out
+
+    assert "1. Set targetPort to http" in screen
+    assert "(not simulated)" in screen
