@@ -115,8 +115,10 @@ class TriedRepairs(FixContext):
             *([_CHANGE_STEP] if later else ()),
             *(self._step_for_patch(patch, edit) for patch in later),
         )
-        in_manifests = (each for each in self.edits if each.manifest)
-        diffs = tuple(each.diff for each in (*earlier, *in_manifests, *later))
+        diffs = (
+            *(each.diff for each in self.edits if each.manifest),
+            *(patch.diff for patch in self.patches),
+        )
         rows = (
             *(request_edit.row for request_edit in self.edits),
             *rows_on_patches(self.patches, self.before.before),

@@ -255,6 +255,10 @@ class TriedCorrection(FixContext):
         edit = other.edits[0]
         if not isinstance(edit, CorrectChange):
             return False
+        steps = self.candidate.steps
+        patches = [(step.target, step.patch) for step in other.steps]
+        if all(step.patch and (step.target, step.patch) in patches for step in steps):
+            return True
         return all(correction in edit.corrections for correction in _corrections(self.replacements))
 
     def describe(self, fix: Fix) -> Fix:
