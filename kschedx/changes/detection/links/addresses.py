@@ -69,7 +69,8 @@ def removes_service_or_port(changed: ChangedObject) -> bool:
 
 def is_touched_by(changed: ChangedObject) -> bool:
     """Return whether an address changes, or a Service in a way that can break one."""
-    return removes_service_or_port(changed) or changes_addresses(changed)
+    is_new_service = changed.old is None and isinstance(changed.new, Service)
+    return is_new_service or removes_service_or_port(changed) or changes_addresses(changed)
 
 
 def _has_cluster_ip(service: Service) -> bool:
@@ -176,11 +177,14 @@ def explain_service(old: Link | None, new: Link, change: LinkedChange) -> Broken
         cause = f"{used.own_place} names that Service, and the change deletes it"
         successor = _successor_of(name, change)
     elif used.address.form == "full":
-        successor = _meant_service(used, change)
-        if not (successor or change.after.has_all(Service, name.namespace)):
-            return None
-        clause = f"{used.client.name} would not reach {name}"
+        replaced = _replaced_by(used, change)
+        successor = _meant_service(used, replaced, change) if replaced else None
         is_absent = change.after.has_all(Service, name.namespace)
+        if not (successor or is_absent):
+            # Other manifests may have the Service.
+            cause = f"{used.own_place} now names that Service, which is not in the manifests"
+            return _doubt(used, cause) if replaced else None
+        clause = f"{used.client.name} would not reach {name}"
         lack = "does not exist" if is_absent else "is not in the manifests"
         cause = f"{used.own_place} names that Service, which {lack}"
     else:
@@ -204,11 +208,8 @@ def _successor_of(deleted: ObjectName, change: LinkedChange) -> ObjectName | Non
     return successors[0] if len(successors) == 1 else None
 
 
-def _meant_service(used: UsedAddress, change: LinkedChange) -> ObjectName | None:
-    """Return the Service that the address has named before, if the new name is a slip of it."""
-    old = _replaced_by(used, change)
-    if old is None:
-        return None
+def _meant_service(used: UsedAddress, old: UsedAddress, change: LinkedChange) -> ObjectName | None:
+    """Return the Service that an address has named before, if the new name is a slip of it."""
     was, now = old.service_name, used.service_name
     is_slip = likely_intended_name(f"{now.name}.{now.namespace}", [f"{was.name}.{was.namespace}"])
     return was if is_slip and change.after.get(Service, was.namespace, was.name) else None
@@ -292,10 +293,15 @@ def _unless_unknown(
         unknown = "whether that was so before"
     else:
         return broken
+    return _doubt(used, f"{broken.cause}; the snapshot does not show {unknown}")
+
+
+def _doubt(used: UsedAddress, cause: str) -> Doubt:
+    client = used.client.name
     origin = RiskOrigin(
         client,
         f"{client} may not reach {used.service_name}",
-        f"{broken.cause}; the snapshot does not show {unknown}",
+        cause,
         suspect_fields=tuple(filter(None, [used.end.field])),
         about=f"address {used.service_name}",
     )

@@ -144,7 +144,7 @@ class Policies:
         self, pods: Pods, direction: Direction
     ) -> list[tuple[NetworkPolicy, bool | None]]:
         """Return the policies that limit the pods in a direction, each with True or None (may)."""
-        selecting = []
+        selecting: list[tuple[NetworkPolicy, bool | None]] = []
         for policy in self._candidates(pods):
             spec = policy.spec
             limits = spec.limits_ingress if direction == "ingress" else spec.limits_egress

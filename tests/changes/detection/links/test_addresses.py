@@ -53,6 +53,11 @@ CASES = {
     "new-service-lacks-the-port": caution(
         added(NEW_SERVICE), variable("API", "http://api:8080"), says="the Service has only port 81"
     ),
+    "service-comes-later-without-the-port": caution(
+        added(NEW_SERVICE),
+        says="the Service has only port 81",
+        before=[variable("API", "http://api.shop.svc:8080")],
+    ),
     "switched-off-client": Case(
         STORE_PORT, before=[NO_INGRESS, client("http://store:80", replicas=0)]
     ),
@@ -67,6 +72,12 @@ CASES = {
 @pytest.mark.parametrize("name", CASES)
 def test_an_address_is_a_risk_only_if_the_change_breaks_it(name, tmp_path):
     CASES[name].verify(tmp_path)
+
+
+def test_a_service_that_the_manifests_lack_is_a_doubt_if_it_replaces_one_of_theirs(tmp_path):
+    replaced = Case(("//cache.shop", "//redis.shop"), verdict="not-checked")
+    replaced.verify(tmp_path, only=["no cluster"])
+    Case(variable("MAIL", "smtp.mail.svc:25")).verify(tmp_path, only=["no cluster"])
 
 
 def saved(case, folder, *options):
