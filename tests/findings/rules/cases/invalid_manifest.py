@@ -22,7 +22,7 @@ LOWER_CASE = web(ports=[{"containerPort": 80, "protocol": "tcp"}])
 WITHOUT_GROUP = other(
     "autoscaling/v2",
     "HorizontalPodAutoscaler",
-    spec={"maxReplicas": 2, "scaleTargetRef": {"kind": "Deployment", "name": "y"}},
+    spec={"maxReplicas": 2, "scaleTargetRef": {"kind": "Widget", "name": "y"}},
 )
 CASES: dict[str, Case] = {
     "a word that is none of the choices": (

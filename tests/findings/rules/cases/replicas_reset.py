@@ -56,7 +56,10 @@ CASES: dict[str, Case] = {
     "the manifests give the HPA another workload": (
         cluster(*FOUR, hpa()),
         [db(2), hpa(target="other")],
-        NO_MAJORITY,
+        [
+            ("broken-link", "HorizontalPodAutoscaler prod/db", Mentions("StatefulSet other")),
+            *NO_MAJORITY,
+        ],
     ),
     "no replicas in the manifest": (cluster(*FOUR, hpa()), [db(None)], []),
     "the number that the HPA holds": (cluster(*FOUR, hpa()), [db(4)], []),
