@@ -5,6 +5,7 @@ from unittest import mock
 
 import pytest
 
+from kschedx.input.live.access import ClusterAccess
 from kschedx.model.snapshot import kinds
 from tests.changes.detection.links.app import (
     APP,
@@ -17,6 +18,7 @@ from tests.changes.detection.links.app import (
     replaced,
 )
 from tests.changes.detection.manifests import saved
+from tests.cli.judging_server import JudgingServer
 from tests.input.live.listing_server import NO_LIST, TIMEOUT, ListingServer
 from tests.questions import ask, check_without_fixes
 from tests.screens import flat
@@ -278,3 +280,16 @@ def test_a_new_route_that_a_policy_denies_is_found(tmp_path):
         said = ask("try", *source, f"kubectl apply -f {file}")
 
     assert "NetworkPolicy shop/cache" in flat(said.out)
+
+
+def test_a_policy_that_is_listed_later_keeps_the_answer_of_its_dry_run(tmp_path):
+    objects, file = breaking("NetworkPolicy", tmp_path)
+    server = JudgingServer(objects, {"networkpolicies": (400, "admission webhook denied it")})
+
+    with (
+        live_cluster(objects, tmp_path) as source,
+        mock.patch.object(ClusterAccess, "connect", return_value=server),
+    ):
+        said = ask("try", "--dry-run=server", *source, f"kubectl apply -f {file}")
+
+    assert said.out.startswith("Refused"), said

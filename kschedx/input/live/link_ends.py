@@ -78,6 +78,8 @@ def _with_list(
         | (decode_original(originals.get((kind.type, key))) or {})
         for key, item in listed.items()
     }
+    if cluster.dry_run_answers is not None:
+        documents = {}  # the dry runs were sent without them, and would no longer match the writes
     read_in = dict(cluster.namespaces_read or {})
     read_in[kind.type] = read_in.get(kind.type, frozenset()) | {result.namespace}
     return replace(
