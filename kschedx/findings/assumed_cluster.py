@@ -76,7 +76,8 @@ def assumed_cluster(change: ManifestChange, nodes: int) -> Snapshot:
         complete=True,
         unrequested_kinds=_UNKNOWN_KINDS,
         may_lack_fields=True,
-        invented_node_count=nodes,
+        is_invented=True,
+        assumed_pool_size=nodes,
     )
     pods = [pod for _, pod in _template_pods(change, empty)]
     in_manifests = {
@@ -107,7 +108,7 @@ def smaller_assumed_clusters(
     the pools of its workloads.
     """
     nodes = [NodeView(node) for node in cluster.all(Node).values()]
-    if len(nodes) <= cluster.invented_node_count:
+    if len(nodes) <= cluster.assumed_pool_size:
         return  # there are no more nodes than one pool has
     pods_by_workload: dict[ObjectName, list[Pod]] = {}
     for name, pod in _template_pods(change, cluster):
@@ -122,7 +123,7 @@ def smaller_assumed_clusters(
         affinities = [RequiredNodeAffinity.of(pod) for pod in pods]
         pools = _pools_selected_by(pods)
         usable_count = sum(any(affinity.matches(node) for affinity in affinities) for node in nodes)
-        pool_nodes = _make_nodes(all_pods, pools, cluster.invented_node_count)
+        pool_nodes = _make_nodes(all_pods, pools, cluster.assumed_pool_size)
         if usable_count <= len(pool_nodes):
             continue  # it can use no more nodes than its own pools have anyway
         # A pod that must run beside a pod of another pool does need that pool's nodes.
@@ -221,8 +222,8 @@ def with_base_installed(
 
 def describe_assumed_cluster(cluster: Snapshot) -> str:
     """Return the note that says what the cluster is assumed to be."""
-    nodes = cluster.invented_node_count
-    zones = min(cluster.invented_node_count, len(_USUAL_LABELS[ZONE]))
+    nodes = cluster.assumed_pool_size
+    zones = min(cluster.assumed_pool_size, len(_USUAL_LABELS[ZONE]))
     per_pool = " for each node selector" if len(cluster.all(Node)) > nodes else ""
     return (
         f"assumed {format_count(nodes, 'node')} (--nodes) "
@@ -233,7 +234,7 @@ def describe_assumed_cluster(cluster: Snapshot) -> str:
 
 def lacks_assumed_node(finding: Finding, change: ManifestChange, cluster: Snapshot) -> bool:
     """Return whether a workload that can never be updated could be with more assumed nodes."""
-    if not cluster.invented_node_count or finding.topic is not RiskTopic.NEVER_ROLLS:
+    if not cluster.is_invented or finding.topic is not RiskTopic.NEVER_ROLLS:
         return False
     pods = (pod for name, pod in _template_pods(change, cluster) if name == finding.object)
     return any(map(_is_limited_by_node_count, pods))

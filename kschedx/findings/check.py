@@ -6,7 +6,7 @@ it, and becomes a `Finding` about that object. `compare_with_base` then sets asi
 the base has too. The base is the version of the manifests that was applied last (--base).
 
 An "assumed" cluster is the one that `check --no-cluster` invents; only it has
-`invented_node_count`. A finding's `about` tells it from others of its rule and object. It is
+`is_invented`. A finding's `about` tells it from others of its rule and object. It is
 `NEXT_ROLLOUT` if the problem would only stop a later rollout. Its `suspect_fields` are the fields
 that may be at fault.
 """
@@ -97,7 +97,7 @@ def find(
     # Some errors may not happen in the real deployment. They are reported as not checked.
     findings = [_doubt_if_field_may_be_kept(finding, manifests) for finding in findings]
     findings = [_doubt_if_job_may_be_gone(finding, plan) for finding in findings]
-    if plan.before.invented_node_count:
+    if plan.before.is_invented:
         findings = list(map(_warn_if_stuck_by_chance, findings))
     findings = _with_variables_doubted(findings, manifests, _depends_on_field_value)
     findings = _with_variables_doubted(findings, plan.base, _is_refused_change)
@@ -137,7 +137,7 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
     search = finding.search.shared if finding.search else None
     corrected = finding.search.corrected if finding.search else None
     is_cluster_assumed = lacks_node or bool(
-        search and search.applied and search.applied.before.invented_node_count
+        search and search.applied and search.applied.before.is_invented
     )
     if finding.topic is RiskTopic.POD_REFUSED or isinstance(finding.facts, PodsNotCreated):
         # A quota or a level of Pod Security is never assumed, but comes from the manifests.
@@ -198,7 +198,7 @@ def _doubt_if_field_may_be_kept(finding: Finding, manifests: Manifests) -> Findi
 def _doubt_if_job_may_be_gone(finding: Finding, plan: ApplyPlan) -> Finding:
     """Turn the refused change of a Job into a doubt, if the Job may have deleted itself."""
     # A real cluster shows whether the Job still exists.
-    if not (plan.before.invented_node_count and _is_refused_change(finding)):
+    if not (plan.before.is_invented and _is_refused_change(finding)):
         return finding
     seconds = seconds_until_deleted(finding.object, plan.base)
     if seconds is None:
@@ -389,7 +389,7 @@ def compare_with_base(
             for finding in new
             if any(comparison.is_same_error(old, finding) for old in base_errors)
         ]
-        if plan.before.invented_node_count:
+        if plan.before.is_invented:
             inherited += (
                 finding for finding in new if _is_deadlock_of_base(finding, base_findings)
             )

@@ -39,7 +39,7 @@ def _lacks_object(origin: RiskOrigin, plan: ApplyPlan) -> bool:
     """Return whether a real cluster lacks what the pods need, or the change leaves a key out."""
     if not isinstance(origin.facts, MissingKey):
         return False
-    return not plan.before.invented_node_count or origin.facts.left_out is not None
+    return not plan.before.is_invented or origin.facts.left_out is not None
 
 
 def _breaks_image(origin: RiskOrigin, plan: ApplyPlan) -> bool:

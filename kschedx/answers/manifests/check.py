@@ -84,9 +84,7 @@ def check_cluster(  # noqa: PLR0913
     configuration cannot be read.
     """
     settings = settings or CheckSettings()
-    assumed_cluster_notes = (
-        (describe_assumed_cluster(snapshot),) if snapshot.invented_node_count else ()
-    )
+    assumed_cluster_notes = (describe_assumed_cluster(snapshot),) if snapshot.is_invented else ()
     find_in = partial(
         _collect_findings, change=change, setup=setup, settings=settings, with_fixes=with_fixes
     )
@@ -200,7 +198,7 @@ def _collect_findings(
 
     Return the new findings, the findings that the base has too, and the simulation.
     """
-    if snapshot.invented_node_count and change.base is not None:
+    if snapshot.is_invented and change.base is not None:
         # An assumed cluster does not run the previous version yet, so install that first.
         snapshot = with_base_installed(snapshot, change.base, control_plane_of(setup, snapshot))
     plan, removals = plan_with_link_ends(change, snapshot, setup)

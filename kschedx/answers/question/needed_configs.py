@@ -136,7 +136,7 @@ def assumed_from_file(needed: NeededConfigs, snapshot: Snapshot) -> tuple[Assump
 
 def is_file_input(snapshot: Snapshot, setup: Setup) -> bool:
     """Return whether the cluster is a real one, which cannot be asked."""
-    return setup.config_finder is None and not snapshot.invented_node_count
+    return setup.config_finder is None and not snapshot.is_invented
 
 
 def describe_assumed_configs(result: ChangeResult, setup: Setup) -> Iterator[str]:

@@ -95,7 +95,7 @@ def _may_run_reloader(cluster: Snapshot) -> bool:
     """Return whether a Ready pod has Reloader's image, or the input cannot rule that out."""
     is_of_one_namespace = len({pod.namespace for pod in cluster.all(Pod).values()}) == 1
     if (
-        cluster.invented_node_count  # the cluster is invented, as for `check --no-cluster`
+        cluster.is_invented  # the cluster is invented, as for `check --no-cluster`
         or cluster.redacted  # its images have pseudonyms
         or describe_unseen_pods(cluster)
         or (is_of_one_namespace and not cluster.complete)

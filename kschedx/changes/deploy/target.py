@@ -256,7 +256,7 @@ def start_obstacles(
     objects existed at that time.
     """
     # The set of systems is empty if they are not known, as when the nodes are made up.
-    nodes = () if world.snapshot.invented_node_count else world.cluster.nodes.values()
+    nodes = () if world.snapshot.has_assumed_nodes else world.cluster.nodes.values()
     operating_systems = frozenset(view.node.labels.get(OS_LABEL, "") for view in nodes)
     if "" in operating_systems:  # a node without the label may run any system
         operating_systems = frozenset()

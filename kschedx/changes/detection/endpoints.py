@@ -296,7 +296,7 @@ class Endpoints(Record, dict=True):
         has_rules = any(
             name == kind and rules.main_container_name for (_, name), rules in POD_RULES.items()
         )
-        return bool(self.change.before.invented_node_count) and has_rules
+        return self.change.before.is_invented and has_rules
 
     def _injected_ports(self, pod: Pod) -> Set[str]:
         """Return the `port_key`s of a real pod's injected containers, which its template lacks."""

@@ -53,7 +53,7 @@ def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
         result,
         options=options,
         has_unread_input=bool(plan.unchecked.unrendered or plan.unchecked.skipped),
-        knows_earlier_state=plan.base is not None or not plan.before.invented_node_count,
+        knows_earlier_state=plan.base is not None or not plan.before.is_invented,
         refusals=(*result.refusals, *refusals_in(plan)),
         obstacles=(*result.obstacles, *shared_volume_obstacles(applied), *wave_obstacles(plan)),
         already_failing=tuple(find_already_failing(analysis))

@@ -89,7 +89,7 @@ def _unserved_version(write: Write, definitions: dict[str, Value]) -> str:
 def _uncompared_version(write: Write, cluster: Snapshot) -> str:
     """Return a clause if the manifest has a resourceVersion that is not known to be current."""
     stated = text_at(_manifest_of(write), _RESOURCE_VERSION)
-    if not stated.isdecimal() or not int(stated) or cluster.invented_node_count:
+    if not stated.isdecimal() or not int(stated) or cluster.is_invented:
         return ""
     requested = write.requested_object
     assert requested is not None

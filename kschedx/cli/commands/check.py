@@ -316,7 +316,7 @@ def check(
         settings,
         # A new baseline must have all findings, including those that the old one accepts.
         accepted=read_baseline(settings.baseline) if write_baseline is None else [],
-        invented_node_count=(nodes or _DEFAULT_NODE_COUNT) if no_cluster else 0,
+        assumed_pool_size=(nodes or _DEFAULT_NODE_COUNT) if no_cluster else 0,
         guesses_nodes=no_cluster and nodes is None,
         namespace=namespace,
         base=base or (),

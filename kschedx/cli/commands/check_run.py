@@ -80,10 +80,10 @@ class CheckRun(Record, dict=True):
     settings: CheckSettings
     accepted: Sequence[Finding]
     """The findings in the baseline file, which are not reported again."""
-    invented_node_count: int
+    assumed_pool_size: int
     """The number of nodes with --no-cluster; 0 if a cluster is read."""
     guesses_nodes: bool
-    """Whether `invented_node_count` is only the default, because the user gave no --nodes."""
+    """Whether `assumed_pool_size` is only the default, because the user gave no --nodes."""
     namespace: str | None
     base: Sequence[str]
     """The paths given with --base."""
@@ -104,7 +104,7 @@ class CheckRun(Record, dict=True):
     @property
     def snapshot(self) -> Snapshot | None:
         """The cluster that was read; None with --no-cluster."""
-        if self.invented_node_count:
+        if self.assumed_pool_size:
             return None
         snapshot, _ = self._cluster
         return snapshot
@@ -112,7 +112,7 @@ class CheckRun(Record, dict=True):
     @property
     def source(self) -> str:
         """The context or the files that the cluster was read from; empty with --no-cluster."""
-        return "" if self.invented_node_count else self._setup.source
+        return "" if self.assumed_pool_size else self._setup.source
 
     @property
     def _setup(self) -> Setup:
@@ -269,9 +269,7 @@ class CheckRun(Record, dict=True):
 
         Two folders that define the same object differently are taken for two environments.
         """
-        return (
-            manifests.has_conflicting_folders and bool(self.invented_node_count) and not self.base
-        )
+        return manifests.has_conflicting_folders and bool(self.assumed_pool_size) and not self.base
 
     def _parse_manifests(self, files: Sequence[Document]) -> Manifests:
         return manifests_of(
@@ -329,9 +327,9 @@ class CheckRun(Record, dict=True):
             Repository(self.paths, files, options),
             self._namespace,
             release_from_options(self.sources)
-            if self.invented_node_count
+            if self.assumed_pool_size
             else self._setup.server_release,
-            is_one_cluster=bool(self.base) or not self.invented_node_count,
+            is_one_cluster=bool(self.base) or not self.assumed_pool_size,
             change_template=given,
             destination=rendering.destination,
             skips_others=self.skips_others,
@@ -395,7 +393,7 @@ class CheckRun(Record, dict=True):
         """The namespace for objects that state none: that of -n or of the context, or "default"."""
         if self.namespace:
             return self.namespace
-        context_namespace = None if self.invented_node_count else self._live.namespace
+        context_namespace = None if self.assumed_pool_size else self._live.namespace
         return context_namespace or "default"
 
     @cached_property
@@ -417,10 +415,10 @@ class CheckRun(Record, dict=True):
 
         `nodes` overrides the number of nodes in that assumed cluster.
         """
-        if not self.invented_node_count:
+        if not self.assumed_pool_size:
             return self._cluster
         display = self.display._replace(quiet=True, verbose=False) if quiet else self.display
-        assumed = assumed_cluster(change, nodes or self.invented_node_count)
+        assumed = assumed_cluster(change, nodes or self.assumed_pool_size)
         return read_cluster_and_setup(
             self.sources, display, self.autoscaler, namespace=self._namespace, assumed=assumed
         )

@@ -22,6 +22,7 @@ from kschedx.base.caching import cached_for_last
 from kschedx.base.overlay import Overlay, changed_keys, updated_mapping
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 
@@ -222,8 +223,10 @@ class Snapshot(Record):
 
     An empty name stands for all other objects of the kind in that namespace.
     """
-    invented_node_count: int = 0
-    """For the cluster that `check --no-cluster` invents, the nodes per type; 0 for a real one."""
+    is_invented: bool = False
+    """Whether there is no real cluster, and only the manifests are known: `check --no-cluster`."""
+    assumed_pool_size: int = 0
+    """The number of nodes that are assumed for each node selection; 0 if the nodes are real."""
     has_what_if_changes: bool = False
     """Whether `--with`, `--without` or `--add-nodes` added or removed objects.
 
@@ -279,6 +282,20 @@ class Snapshot(Record):
     def __repr__(self) -> str:
         """Show the objects and notes, but not `original_documents`, which may contain secrets."""
         return f"Snapshot(objects={self.objects!r}, notes={self.notes!r})"
+
+    @property
+    def has_assumed_nodes(self) -> bool:
+        """Whether all nodes are made up, because there is no cluster or its nodes were not read.
+
+        No answer may name or count such nodes. The other objects are real, unless `is_invented`.
+        """
+        return self.assumed_pool_size > 0
+
+    @property
+    def has_all_pods(self) -> bool:
+        """Whether the pods of all namespaces were read, so that the free room of nodes is known."""
+        as_read = self.before_changes or self
+        return as_read.was_read(Pod) and not as_read.lacks_pods and as_read.only_namespace is None
 
     def all(self, kind: type[T]) -> Mapping[str, T]:
         """Return all objects of a kind by key; empty if there are none or the kind was not read."""

@@ -5,7 +5,7 @@ Every simulated command, such as `kubectl apply` or `helm upgrade`, writes its o
 then stored in the server's snapshot of the cluster.
 
 `named` is the object that a request names, with its manifest. `named.type` is None if its kind has
-no typed form. A snapshot has `invented_node_count` if there is no real cluster, as with
+no typed form. A snapshot has `is_invented` if there is no real cluster, as with
 `check --no-cluster`.
 """
 
@@ -317,7 +317,7 @@ class Server:
     ) -> Iterator[InvalidField]:
         """Yield the refusals that a uid or a resourceVersion in the manifest causes."""
         # Both values are unknown without a real cluster, and after a simulated write.
-        if self.initial.invented_node_count or self.known.was_written(named.object_name):
+        if self.initial.is_invented or self.known.was_written(named.object_name):
             return
         manifest = dict(named.manifest or {})
         known = self._find(named)
@@ -394,7 +394,7 @@ class Server:
         is_old_snapshot = (
             isinstance(stored.typed_object, Service) and not stored.typed_object.spec.type
         )
-        return bool(stored.document) and not (self.snapshot.invented_node_count or is_old_snapshot)
+        return bool(stored.document) and not (self.snapshot.is_invented or is_old_snapshot)
 
     def _stand_in_for(self, named: RequestedObject, stored: Version, last: Value | None) -> Version:
         """Return the version to validate against if the input does not show `stored` well."""
@@ -402,7 +402,7 @@ class Server:
             typed = typed_with_defaults(last, named.type, self.release) if named.type else None
             return Version(typed, with_string_data_encoded(last), Knowledge.MANIFEST_ONLY)
         # Without a real cluster, the object counts as new.
-        if self.snapshot.invented_node_count or not stored.document:
+        if self.snapshot.is_invented or not stored.document:
             return NO_VERSION
         # Like a manifest, the Service of an old snapshot file lacks what the cluster has filled in.
         return replace(stored, known_fields=Knowledge.MANIFEST_ONLY)

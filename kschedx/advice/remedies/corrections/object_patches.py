@@ -101,7 +101,7 @@ class ObjectPatch(Record):
             step,
             target=ObjectIdentity.of(self.item),
             patch=self.operations,
-            command=NO_COMMAND if is_undone or cluster.invented_node_count else self.command,
+            command=NO_COMMAND if is_undone or cluster.is_invented else self.command,
             owner=str(operated or ""),
             deployed_by=source.name if source else "",
         )
@@ -116,7 +116,7 @@ class ObjectPatch(Record):
             yield Row(Label.IN_GIT, where)
         elif source:
             yield source_row(source)
-        repeats_command = not (operated or source or cluster.invented_node_count)
+        repeats_command = not (operated or source or cluster.is_invented)
         yield replace(self.diff.row, is_detail=repeats_command)
         if self.follows_change:
             yield Row(Label.HARM, f"the risk lasts from your change until {name} is changed too")

@@ -454,7 +454,7 @@ def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iter
             spec = replace(volume.spec, persistent_volume_reclaim_policy="Retain")
             retained.append(replace(volume, spec=spec))
     # A cluster that kschedx has only assumed has no real volumes to patch.
-    if not retained or cluster.invented_node_count:
+    if not retained or cluster.is_invented:
         return
     names = [volume.name for volume in retained]
     # The change may also delete the volumes themselves, or set their policy.

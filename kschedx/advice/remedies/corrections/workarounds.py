@@ -490,7 +490,7 @@ def _may_overlap(old: Rollable, new: Rollable, plan: ApplyPlan) -> bool:
     if not new.replaces_pods or new.recreates:
         return False
     # If the cluster is only assumed, the claims in the manifests stand in for the real ones.
-    snapshot = plan.manifests.all_objects if plan.before.invented_node_count else plan.before
+    snapshot = plan.manifests.all_objects if plan.before.is_invented else plan.before
     shared = set(named_claims(old.template.spec)).intersection(named_claims(new.template.spec))
     claims = (snapshot.get(PersistentVolumeClaim, f"{old.namespace}/{name}") for name in shared)
     return all(claim and SHARED_MODES.intersection(claim.spec.access_modes) for claim in claims)

@@ -68,7 +68,7 @@ def meets_ordinary_manifests(hook: Hook, plan: ApplyPlan) -> bool:
     """Return whether the ordinary manifests have been applied when a hook starts."""
     # A pre-upgrade hook of a release that is yet to be installed runs only in a later deploy.
     # Without a cluster, the release may be installed already.
-    is_install = plan.base is None and not plan.before.invented_node_count
+    is_install = plan.base is None and not plan.before.is_invented
     return not hook.runs_before or (hook.is_in_later_upgrade and is_install)
 
 

@@ -295,8 +295,7 @@ class ApplyPlan(Record, dict=True):
 
         The set is empty if the input does not show the cluster's namespaces.
         """
-        # With `invented_node_count`, the whole cluster is made up, as for `check --no-cluster`.
-        if not self.before.was_read(Namespace) or self.before.invented_node_count:
+        if not self.before.was_read(Namespace) or self.before.is_invented:
             return set()
         known = (*self.before.all(Namespace), *self.manifests.all_objects.all(Namespace))
         missing = {item.namespace for item in self.manifests.items}.difference(

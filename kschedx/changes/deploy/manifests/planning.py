@@ -296,9 +296,7 @@ def _delayed_deletions(items: Sequence[Object], plan: ApplyPlan) -> Sequence[Obj
     The tool deletes `items` only once all other objects are healthy. So new pods cannot use the
     room of the workloads among them. If that may matter, only claims and namespaces are deleted.
     """
-    # Room does not matter if the nodes are made up (`invented_node_count`), as for
-    # `check --no-cluster`.
-    holds_room = not plan.before.invented_node_count and any(
+    holds_room = not plan.before.has_assumed_nodes and any(
         isinstance(item, APPLIED_WORKLOADS) for item in items
     )
     if not holds_room:

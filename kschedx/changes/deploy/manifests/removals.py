@@ -56,7 +56,7 @@ def find_unknown_removals(keeping: ApplyPlan, change: ManifestChange) -> Unknown
     )
 
     # In the cluster that `check --no-cluster` invents, the base shows all but Helm's apply method.
-    if may_lose_fields and not may_be_deleted and keeping.before.invented_node_count:
+    if may_lose_fields and not may_be_deleted and keeping.before.is_invented:
         doubt = (
             "Helm 4 installs server-side, and Helm 3 does not: add --server-side or --client-side"
         )
@@ -143,7 +143,7 @@ def _knows_removals(plan: ApplyPlan, change: ManifestChange) -> bool:
     stored = (target.before for target in plan.targets if target.before)
     is_deployed_by_helm = any(plan.tool_of(item).remembers_releases for item in stored)
     return (
-        bool(plan.before.invented_node_count)
+        plan.before.is_invented
         and base_keys <= change.manifests.documents.keys()
         and not is_deployed_by_helm
     )

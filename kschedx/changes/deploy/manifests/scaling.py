@@ -178,7 +178,7 @@ class Scalers(Record, dict=True):
             applied = now
         # In the cluster that `check --no-cluster` invents, `now` comes from the old manifest. It
         # says nothing about the load, so the autoscaler has no reason to return to it.
-        if self.sync.stored.invented_node_count and _replicas_in_manifest(
+        if self.sync.stored.is_invented and _replicas_in_manifest(
             item, self.sync.manifests.all_objects
         ):
             now = min(now, max(applied, limits.minimum))

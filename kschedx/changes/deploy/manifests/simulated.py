@@ -413,14 +413,13 @@ def _object_after_write(manifest: Object, plan: ApplyPlan, server: Release) -> O
     if isinstance(item, PersistentVolume):
         # A new volume is Pending, but the volume controller makes it Available at once.
         return replace(item, status=PersistentVolumeStatus(phase="Available"))
-    # `invented_node_count` is set only in the cluster that `check --no-cluster` invents.
-    if isinstance(item, Node) and plan.before.invented_node_count:
+    if isinstance(item, Node) and plan.before.has_assumed_nodes:
         return _as_assumed_node(item, plan.before)
     return item
 
 
 def _as_assumed_node(manifest: Node, cluster: Snapshot) -> Node:
-    """Return the node of a Node manifest in the cluster that `check --no-cluster` invents.
+    """Return the node of a Node manifest in a cluster whose nodes are assumed.
 
     Only a kubelet can give a node capacity, so the manifest is taken to be for an existing node.
     The result has the manifest's labels and taints, and the capacity of an invented node.

@@ -162,9 +162,9 @@ class Sync(Record, dict=True):
         method = replace(self.method, verb=Verb.REPLACE if replaces else Verb.APPLY)
         # In a real cluster, the owners of an object's fields show how Flux has applied it.
         is_flux = self.manifests.deployer(manifest.key).is_server_side
-        # So Flux's default is needed only without a cluster, when `invented_node_count` is set.
+        # So Flux's default is needed only without a cluster, when `is_invented` is set.
         wants_server_side = options.has(tool.server_side_option) or (
-            is_flux and self.stored.invented_node_count
+            is_flux and self.stored.is_invented
         )
         if wants_server_side and method.mode is not ApplyMode.CLIENT_SIDE:
             mode = ApplyMode.of(server_side=not replaces)
@@ -284,7 +284,7 @@ class Sync(Record, dict=True):
     def _loses_claim(self, hook: Hook, old: Object | None) -> bool:
         """Return whether a hook is applied over a real claim, and then deletes it with its data."""
         is_claim = isinstance(old, PersistentVolumeClaim)
-        return is_claim and hook.is_deleted_on_success and not self.stored.invented_node_count
+        return is_claim and hook.is_deleted_on_success and not self.stored.is_invented
 
 
 def as_named(manifest: Manifest) -> RequestedObject:

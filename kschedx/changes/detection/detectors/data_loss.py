@@ -101,7 +101,7 @@ def _has_data(claim: PersistentVolumeClaim, cluster: Snapshot) -> bool:
     Without a real cluster, as in `check --no-cluster`, every claim is taken to be bound.
     """
     is_ephemeral = any(owner.kind == BARE_POD for owner in claim.metadata.owner_references)
-    return bool(claim.spec.volume_name or cluster.invented_node_count) and not is_ephemeral
+    return bool(claim.spec.volume_name or cluster.is_invented) and not is_ephemeral
 
 
 def _deleted_objects(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
@@ -233,10 +233,9 @@ def _data_fate(claims: Sequence[PersistentVolumeClaim], cluster: Snapshot) -> st
     """Return a clause that says what becomes of the data of deleted claims."""
     volumes = [cluster.get(PersistentVolume, claim.spec.volume_name) for claim in claims]
     policies = {volume and volume.spec.persistent_volume_reclaim_policy for volume in volumes}
-    # With `invented_node_count`, there is no real cluster, and so the reclaim policies are not
-    # known.
-    if "Delete" in policies and not cluster.invented_node_count:
+    # Without a real cluster, the reclaim policies are not known.
+    if "Delete" in policies and not cluster.is_invented:
         return "the volume and its data would be deleted too, as its reclaim policy is Delete"
-    if policies == {"Retain"} and not cluster.invented_node_count:
+    if policies == {"Retain"} and not cluster.is_invented:
         return "the data would stay in a released volume, which a new claim does not get"
     return "the volume and its data may be deleted too"

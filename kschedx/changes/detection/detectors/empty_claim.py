@@ -83,7 +83,7 @@ def _keeps_data(claim_name: str, workload: Object, before: Snapshot, after: Snap
     if old_claim is None or new_claim is None or new_claim.metadata.deletion_timestamp:
         return False
     # In the cluster that `check --no-cluster` invents, every claim is taken to have a volume.
-    return bool(old_claim.spec.volume_name or before.invented_node_count)
+    return bool(old_claim.spec.volume_name or before.is_invented)
 
 
 def _starts_empty(claim_name: str, workload: Object, before: Snapshot, after: Snapshot) -> bool:

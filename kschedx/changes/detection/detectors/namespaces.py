@@ -68,7 +68,7 @@ def _namespace_risks(
     for name in names:
         stored = before.get(Namespace, name.name)
         # A saved snapshot lacks those annotations. Without a cluster, the manifests show them.
-        knows_annotations = before.invented_node_count or (stored and before.has_all_fields(stored))
+        knows_annotations = before.is_invented or (stored and before.has_all_fields(stored))
         is_certain = bool(knows_annotations) or not may_keep
         origin = RiskOrigin(
             name,
@@ -167,10 +167,10 @@ def _nouns_of_contents(namespace: str, cluster: Snapshot) -> Iterator[str]:
     for kind in kinds:
         yield from (kind.kind_name for _ in cluster.in_namespace(kind, namespace))
     # Without a real cluster, pods are made up, and so are the claims that no manifest has.
-    if not cluster.invented_node_count:
+    if not cluster.is_invented:
         yield from ("pod" for _ in cluster.in_namespace(Pod, namespace))
     for key in cluster.in_namespace(PersistentVolumeClaim, namespace):
-        if not cluster.invented_node_count or (PersistentVolumeClaim, key) in cluster.sources:
+        if not cluster.is_invented or (PersistentVolumeClaim, key) in cluster.sources:
             yield "claim"
     # A dump may have ConfigMaps and Secrets, which kschedx has no types for.
     for kind_name, object_namespace, _ in sorted(cluster.untyped_objects):

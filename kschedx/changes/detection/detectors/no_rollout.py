@@ -102,8 +102,7 @@ def _is_affected(change: ChangeResult, target: Target, item: Rollable) -> bool:
     # `also_tested_workloads` counts only without a real cluster. In a real one, a new template must
     # answer for a deadlock, even if the manifests before the change (`check --base`) have it too.
     is_suspected = (
-        target.shown_name in change.options.also_tested_workloads
-        and change.before.invented_node_count
+        target.shown_name in change.options.also_tested_workloads and change.before.is_invented
     )
     if strategy_of(item) != strategy_of(old) or is_suspected:
         return True

@@ -36,9 +36,8 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     after = change.world.snapshot
     endpoints = Endpoints(change)
     changed = [target for target in change.targets if target.difference == CHANGED]
-    # `invented_node_count` stands for `check --no-cluster`, where the manifests have all known
-    # Services.
-    if not (before.was_read(Service) or before.invented_node_count):
+    # Without a real cluster, the manifests have all known Services.
+    if not (before.was_read(Service) or before.is_invented):
         for target in changed:
             if _may_leave_service(target, endpoints):
                 yield _unread_services_doubt(target)
@@ -54,7 +53,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
                 yield doubt
         elif old and served:
             yield from _doubts_about_detached(old, endpoints, is_deleted=new is None)
-        elif new and new.has_endpoints and before.invented_node_count:
+        elif new and new.has_endpoints and before.is_invented:
             yield from _doubts_without_cluster(new, endpoints)
 
 

@@ -89,7 +89,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     """Yield a doubt for each changed object and each effect that unread kinds may have on it."""
     as_read = change.before.before_changes or change.before
     # The cluster of `check --no-cluster` is invented, and has only what the manifests have.
-    if as_read.invented_node_count or (
+    if as_read.is_invented or (
         as_read.complete and not (as_read.unreadable_kinds or as_read.unrequested_kinds)
     ):
         return

@@ -241,9 +241,7 @@ def _lacks_metrics(scaler: HorizontalPodAutoscaler, cluster: LinkedCluster) -> b
         return not all(source.container for source in by_container)
     running = cluster.running
     stored = running.get(HorizontalPodAutoscaler, key_of(scaler))
-    return stored is not None and not (
-        running.invented_node_count or running.original_as_read(stored)
-    )
+    return stored is not None and not (running.is_invented or running.original_as_read(stored))
 
 
 def explain_unread_metrics(old: Link | None, new: Link, change: LinkedChange) -> Doubt | None:

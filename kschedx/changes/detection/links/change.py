@@ -252,7 +252,7 @@ class LinkedChange(Record, dict=True):
     @cached_property
     def _operated_namespaces(self) -> Collection[str]:
         """The namespaces in which a written custom resource deploys something."""
-        is_cluster_assumed = bool(self.result.before.invented_node_count)
+        is_cluster_assumed = self.result.before.is_invented
         namespaces = set()
         for write in self.result.writes:
             document = write.after.document

@@ -219,9 +219,7 @@ class Traffic(Policies):
     def _has_unknown_policy(self, pods: Pods) -> bool:
         """Return whether a policy that is not read or not evaluated could allow more."""
         cluster = self.cluster
-        if not cluster.running.invented_node_count and not cluster.has_all(
-            NetworkPolicy, pods.namespace
-        ):
+        if not cluster.running.is_invented and not cluster.has_all(NetworkPolicy, pods.namespace):
             return True
         others = [
             *(each for kind in plugin_policies.CLUSTER_KINDS for each in cluster.all(kind)),

@@ -137,7 +137,7 @@ class Policies:
         namespace = self.cluster.snapshot.get(Namespace, name)
         labels = {**(namespace.labels if namespace else {}), NAME_LABEL: name}
         # `check --no-cluster` invents the namespaces that the manifests lack, without labels.
-        is_invented = bool(self.cluster.running.invented_node_count) and len(labels) == 1
+        is_invented = self.cluster.running.is_invented and len(labels) == 1
         return Labels(labels, are_complete=namespace is not None and not is_invented)
 
     def selecting(

@@ -156,7 +156,7 @@ class Routes(NamedTuple):
             name = backend.service
             if service:
                 state = LinkState.HOLDS
-            elif cluster.has_all(Service, name.namespace) or cluster.running.invented_node_count:
+            elif cluster.has_all(Service, name.namespace) or cluster.running.is_invented:
                 state = LinkState.BROKEN
             else:
                 state = LinkState.UNKNOWN

@@ -58,7 +58,7 @@ def _doubts_about_plugin_policies(change: LinkedChange) -> Iterator[Doubt]:
 def _doubts_about_unknown_addresses(change: LinkedChange) -> Iterator[Doubt]:
     """Yield a doubt for a change that may break an address which an older snapshot lacks."""
     cluster = change.after
-    if cluster.running.invented_node_count or not cluster.running.may_lack_fields:
+    if cluster.running.is_invented or not cluster.running.may_lack_fields:
         return
     for name, changed in change.changed.items():
         if not (removes_service_or_port(changed) or changed.changes_spec_of(NetworkPolicy)):

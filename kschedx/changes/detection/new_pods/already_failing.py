@@ -36,7 +36,7 @@ def find_already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
         for rollout in analysis.rollouts
         if rollout.analysis.outcome.may_not_finish
     }
-    if applied.before.invented_node_count:
+    if applied.before.is_invented:
         return  # without a real cluster, the existing pods are made up
     # Why each workload fails; empty for one that does not.
     reasons: dict[ObjectName, str] = {}

@@ -75,7 +75,7 @@ def _issue_if_new(
     hook: Hook, needed: ObjectName, origin: RiskOrigin, plan: ApplyPlan
 ) -> Issue | None:
     """Return the issue of a hook that needs a later manifest, which may exist already, if any."""
-    if not plan.before.invented_node_count:
+    if not plan.before.is_invented:
         # The simulation of a hook that runs first lacks the object, and raises the doubt itself.
         return None if hook.runs_before else _doubt_whether_left(origin)
     if plan.base is not None:
@@ -132,7 +132,7 @@ def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | N
         headline = f"the next pod of {name} would not start"
         origin = _describe_deleted(name, headline, hook)
         return risk_of_deleted_hook(_topic_of(needed), origin)
-    if exists is None and not plan.before.invented_node_count:
+    if exists is None and not plan.before.is_invented:
         return _doubt_whether_left(late)
     return None
 
@@ -158,7 +158,7 @@ def _needed_manifests(user: ObjectName, item: Object, manifests: Manifests) -> I
 def _exists_before(name: ObjectName, plan: ApplyPlan) -> bool | None:
     """Return whether a manifest's object exists before the deploy; None if that is not known."""
     cluster = plan.before
-    if not cluster.invented_node_count and (stored := _is_stored(name, plan)) is not None:
+    if not cluster.is_invented and (stored := _is_stored(name, plan)) is not None:
         return stored
     hook = plan.manifests.first_run_of(name.as_tuple)
     earlier = plan.base.documents.get(name.as_tuple) if plan.base else None
@@ -267,7 +267,7 @@ def _issue_of_left_hook(hook: Hook, plan: ApplyPlan) -> Issue | None:
     )
     if is_left and is_refused:
         return risk_of_hook_order(RiskTopic.POD_REFUSED, origin)
-    if is_left is False or plan.before.invented_node_count:
+    if is_left is False or plan.before.is_invented:
         return None
     headline = f"as a {hook.event} hook, {name} may not be created"
     label = "Helm refuses a hook that is left from an earlier run, unless it applies server-side"

@@ -54,7 +54,7 @@ _REPLICA_CONFLICT: Final = _Conflict(
 def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
     """Yield the workloads whose pods start only if they get the same node as another pod."""
     claims = applied.plan.manifests.applied_objects.all(PersistentVolumeClaim)
-    if not applied.before.invented_node_count:  # a real cluster was read
+    if not applied.before.is_invented:  # a real cluster was read
         return
     for target in applied.targets:
         item = target.rollable

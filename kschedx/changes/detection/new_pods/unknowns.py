@@ -159,7 +159,7 @@ def _may_lose_nodes(write: Write, plan: ApplyPlan) -> bool:
 def _may_create_config(write: Write, cluster: Snapshot) -> bool:
     """Return whether a write is of a ConfigMap or Secret that a real cluster may still lack."""
     kind, namespace, name = write.name.as_tuple
-    if kind not in CONFIG_KINDS or cluster.invented_node_count:
+    if kind not in CONFIG_KINDS or cluster.is_invented:
         return False
     if write.before.document or write.last_applied is not None:
         return False
@@ -197,7 +197,7 @@ def undefined_config_maps(applied: SimulatedApply) -> Iterator[Doubt]:
     """
     cluster = applied.before
     written = {*applied.plan.manifests.documents, *applied.plan.written_configs}
-    if not cluster.invented_node_count:
+    if not cluster.is_invented:
         return
     base = applied.plan.base
     in_base = {ObjectName.of(item): item for item in base.items} if base else {}

@@ -41,7 +41,7 @@ def adoption_doubts(plan: ApplyPlan) -> Iterator[Doubt]:
 def _stored_objects_of_charts(plan: ApplyPlan) -> dict[tuple[str, str], dict[ObjectName, Object]]:
     """Return the stored objects that charts write, by deployer and by the release they state."""
     groups: dict[tuple[str, str], dict[ObjectName, Object]] = {}
-    if plan.before.invented_node_count:
+    if plan.before.is_invented:
         return groups
     for name, write in plan.sync.writes.items():
         stored = write.before.typed_object

@@ -81,7 +81,7 @@ class PodStart(Record, dict=True):
         )
         if obstacle.path != ("image",) or obstacle.container not in with_placeholder:
             return False
-        if self.cluster.invented_node_count:  # the made-up cluster of `check --no-cluster`
+        if self.cluster.is_invented:  # the made-up cluster of `check --no-cluster`
             return True
         if self.source.metadata.facts.is_draft:
             return True

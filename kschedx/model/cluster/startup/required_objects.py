@@ -201,7 +201,7 @@ class RequiredObjects(Record, dict=True):
                 return self._problem_after_write(wanted, written, is_gone=keeps_key is False)
 
         # The change leaves the object or key as it was. Did it exist before?
-        if wanted.may_be_needless or self.cluster.invented_node_count:
+        if wanted.may_be_needless or self.cluster.is_invented:
             return None  # the pod may start without it, or there is no real cluster to look at
         if self._is_in_use(wanted) and not is_shown_missing(
             wanted, self.source.namespace, self.cluster

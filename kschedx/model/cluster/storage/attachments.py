@@ -47,10 +47,9 @@ class SingleNodeVolume(Record):
 def single_node_volumes_of(pod: Pod, snapshot: Snapshot) -> Iterator[SingleNodeVolume]:
     """Yield the pod's volumes that can be attached to only one node at a time.
 
-    Yield nothing in the cluster that `check --no-cluster` makes up, because the node that each pod
-    gets there is only a guess.
+    Yield nothing if the nodes are assumed, because the node that each pod gets is only a guess.
     """
-    if snapshot.invented_node_count:
+    if snapshot.has_assumed_nodes:
         return
     for claim, volume in bound_volumes(pod, snapshot):
         if not is_for_one_node(volume, snapshot):

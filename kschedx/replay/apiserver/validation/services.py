@@ -210,8 +210,7 @@ def needs_dual_stack(proposal: Proposal, cluster: Snapshot) -> Iterator[InvalidF
     if new_policy != "RequireDualStack" or old_policy == new_policy:
         return
     is_headless = value_at(proposal.after.document, "spec.clusterIP") == "None"
-    # `invented_node_count` is set if there is no real cluster, as with `check --no-cluster`.
-    if is_headless or cluster.invented_node_count:
+    if is_headless or cluster.is_invented:
         return
     if not any(len(service.spec.ip_families) > 1 for service in cluster.all(Service).values()):
         yield InvalidField(field, "needs a cluster with IPv4 and IPv6", is_certain=False)

@@ -120,7 +120,7 @@ def _immediate_volume(
     Volumes in `taken` are not used. Returns None if the claim has to wait.
     """
     # The cluster that `check --no-cluster` invents has a volume for every claim.
-    if snapshot.invented_node_count:
+    if snapshot.is_invented:
         return _provision_volume(claim, snapshot)
     class_name = storage_class_name(claim)
     storage_class = snapshot.get(StorageClass, class_name) if class_name else None
