@@ -5,7 +5,10 @@ that further kinds are needed, as when a written policy turns out to differ from
 the caller works the change out again, until nothing more is read.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from kschedx.answers.question.failed_reads import require_reads_of_kinds
 from kschedx.answers.question.setup import Setup
@@ -13,12 +16,14 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.manifests.removals import UnknownRemovals, find_unknown_removals
 from kschedx.changes.detection.detectors.table import find_issues
-from kschedx.changes.detection.links.needs import kinds_that_may_hide_a_risk, kinds_to_list
-from kschedx.changes.detection.links.resolver import NeededKind
+from kschedx.changes.detection.links.relevance import may_touch_links
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.model.snapshot.kinds import LISTED_LINK_ENDS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.wanted_kind import WantedKind
+
+if TYPE_CHECKING:
+    from kschedx.changes.detection.links.resolver import NeededKind
 
 
 def with_link_ends_for(
@@ -28,8 +33,11 @@ def with_link_ends_for(
 
     Raises KschedxError if the server has failed to list a kind that could show a risk.
     """
-    if setup.read_link_ends is None:
+    if setup.read_link_ends is None or not any(map(may_touch_links, results)):
         return snapshot
+    # Imported here, because most changes touch no link.
+    from kschedx.changes.detection.links.needs import kinds_that_may_hide_a_risk, kinds_to_list
+
     needs = [need for result in results for need in kinds_to_list(result)]
     if wanted := _by_kind(needs):
         return setup.read_link_ends(snapshot, wanted)

@@ -5,8 +5,8 @@ row such as "Assumes that image web:2 exists and starts". It also says what happ
 never become Ready, which follows from the workload's update strategy.
 """
 
-from collections.abc import Iterable, Mapping
-from typing import Final, cast
+from collections.abc import Collection, Iterable, Mapping
+from typing import Final
 
 from kschedx.base.words import format_count, inflect
 from kschedx.changes.deploy.accounting import FieldTreatments, without_api_group
@@ -34,12 +34,10 @@ _ABOVE_POD_FIELDS: Final = frozenset(
 
 Versions = tuple[Object | None, Object]
 """A workload or a pod before and after a change. The first is None if the object is new."""
-ChangedServices = Mapping[str, Service | None]
-"""The Services that a change updates, by key, and None for those that it deletes."""
 
 
 def assumptions_of(
-    writes: Iterable[Write], written: Iterable[Versions], before: Snapshot
+    writes: Collection[Write], written: Iterable[Versions], before: Snapshot
 ) -> tuple[Assumption, ...]:
     """Return an assumption for each object with new images, or changed fields that may not work.
 
@@ -47,11 +45,8 @@ def assumptions_of(
     """
     fields: dict[ObjectName, dict[str, None]] = {}  # each value is an ordered set of field names
     versions = {ObjectName.of(new): (old, new) for old, new in written}
-    services: dict[str, Service | None] = {}
+    services = _services_after(writes, before)
     for write in writes:
-        old = write.before.typed_object
-        if isinstance(old, Service) and write.changes_spec and not isinstance(write, Refused):
-            services[key_of(old)] = cast("Service | None", write.after.typed_object)
         if not isinstance(write, Stored):
             continue
         assumed = FieldTreatments(write, before).changes_with_treatment(Treatment.ASSUMED)
@@ -71,6 +66,23 @@ def assumptions_of(
         if assumption.images or assumption.fields:
             assumptions.append(assumption)
     return tuple(assumptions)
+
+
+def _services_after(writes: Iterable[Write], before: Snapshot) -> Mapping[str, Service] | None:
+    """Return the Services after a change by key; None if it updates and deletes none."""
+    services = None
+    for write in writes:
+        old = write.before.typed_object
+        new = write.after.typed_object
+        if not isinstance(old, Service) or isinstance(write, Refused) or not write.changes_spec:
+            continue
+        if services is None:
+            services = dict(before.all(Service))
+        if isinstance(new, Service):
+            services[key_of(old)] = new
+        else:
+            services.pop(key_of(old), None)
+    return services
 
 
 def _is_known_change(write: Write, before: Snapshot) -> bool:
@@ -101,7 +113,7 @@ def _assumption_about(
     fields: tuple[str, ...],
     versions: Versions | None,
     before: Snapshot,
-    services: ChangedServices,
+    services: Mapping[str, Service] | None,
 ) -> Assumption:
     """Return what is assumed about one object. `versions` is None if the object has no pods."""
     if versions is None:
@@ -125,7 +137,7 @@ def _images_of(item: Object | None) -> list[str]:
 
 
 def _describe_failed_rollout(
-    old: Object, new: Object, before: Snapshot, services: ChangedServices
+    old: Object, new: Object, before: Snapshot, services: Mapping[str, Service] | None
 ) -> str:
     """Return a sentence on what happens to a rollout whose new pods never become Ready.
 
@@ -146,7 +158,7 @@ def _describe_failed_rollout(
     if not kept:
         return STAYS_DOWN
     traffic = f"{format_count(kept, 'pod')} {inflect(kept, 'keeps', 'keep')} serving"
-    if services:
+    if services is not None:
         from kschedx.changes.detection.links.service_ports import describe_lost_traffic
 
         traffic = describe_lost_traffic(pods_of(before, old), before, services) or traffic

@@ -137,12 +137,9 @@ def _describe_serving_pods(summary: Summary, result: ChangeResult, before: Snaps
     after = result.world.snapshot
     if not (summary.serving_pods_text and before.changed_keys(Service, after)):
         return summary.serving_pods_text
-    from kschedx.changes.detection.links.service_ports import (
-        changed_services,
-        describe_lost_traffic,
-    )
+    from kschedx.changes.detection.links.service_ports import describe_lost_traffic
 
     owner = next(part for part, other in result.summaries.items() if other is summary)
     pods = pods_by_owner(before).get(owner, ()) if isinstance(owner, Owner) else ()
-    lost = describe_lost_traffic(pods, before, changed_services(before, after))
+    lost = describe_lost_traffic(pods, before, after.all(Service))
     return as_sentence_keeping_names(lost) if lost else summary.serving_pods_text

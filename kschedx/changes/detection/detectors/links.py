@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
+from kschedx.changes.detection.links.relevance import may_touch_links
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.service_doubts import ABOUT_TRAFFIC
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -31,9 +32,9 @@ if TYPE_CHECKING:
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
     """Yield a risk for each link that the change breaks."""
-    if not (change.writes or change.untracked_deletions or change.targets):
+    if not may_touch_links(change):
         return
-    # Imported here, because a drain or a failure writes no object.
+    # Imported here, because most changes touch no link.
     from kschedx.changes.detection.links.change import LinkedChange
     from kschedx.changes.detection.links.link import LostEndpoints
     from kschedx.changes.detection.links.resolver import links_broken_by

@@ -18,6 +18,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target
+from kschedx.changes.detection.links.relevance import may_touch_links
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows, shown_kind
 from kschedx.changes.verdicts.origin import ABOUT_UNREAD, ABOUT_UNREAD_LINK, RiskOrigin
@@ -121,9 +122,9 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
 
 def _unmet_needs_of_links(change: ChangeResult, others: Sequence[_Need]) -> list[_Need]:
     """Return the unread kinds that may have the other end of a link, unless `others` has them."""
-    if not (change.writes or change.untracked_deletions):
+    if not may_touch_links(change):
         return []
-    # Imported here, because a drain or a failure writes no object.
+    # Imported here, because most changes touch no link.
     from kschedx.changes.detection.links.needs import kinds_that_may_hide_a_risk
 
     doubted = {(need.subject, need.kind) for need in others}

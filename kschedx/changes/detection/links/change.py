@@ -4,26 +4,31 @@ Only the first and the last version of each object count. So a script may break 
 if it mends the link in a later one.
 """
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Final, Self
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.changes.deploy.link_ends import changes_by_writes, typed_link_end
 from kschedx.changes.deploy.target import CHANGED
 from kschedx.changes.detection.endpoints import Endpoints
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.model.api.convert import WrongTypeError
 from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_links import PodLinks
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
-from kschedx.model.snapshot.admission.pod_links import pod_links_of
+from kschedx.model.snapshot.admission.pod_links import pod_links_of, with_pod_links
+from kschedx.model.snapshot.admission.unread_fields import with_unread_fields
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.apiserver.objects.documents import typed_without_defaults
 from kschedx.replay.apiserver.write import Refused, Write
 
 _NOT_IN_SPEC: Final = ("metadata", "status")
@@ -124,6 +129,8 @@ def changed_objects(writes: Iterable[Write], before: Snapshot) -> dict[ObjectNam
         new = write.after.typed_object
         if isinstance(write, Refused) or (old is None and new is None):
             continue
+        if old is None and isinstance(new, CronJob):
+            old = before.get(CronJob, key_of(new))
         name = ObjectName.of(write.item)
         versions[name] = ChangedObject(versions[name].old if name in versions else old, new, before)
     return {name: changed for name, changed in versions.items() if changed.old != changed.new}
@@ -146,7 +153,7 @@ def _with_last_applied_ends(result: ChangeResult) -> Snapshot:
     """
     before = result.before
     documents = {write.name: write.before.document for write in reversed(result.writes)}
-    stand_ins = []
+    stand_ins = list(_cron_jobs_of_base(result.writes)) if before.invented_node_count else []
     for name, document in documents.items():
         kind = LINK_END_BY_NAME.get(name.kind)
         if kind is None or before.get(kind.type, kind.key(name.name, name.namespace)):
@@ -156,6 +163,16 @@ def _with_last_applied_ends(result: ChangeResult) -> Snapshot:
         if not was_read and (item := typed_link_end(name, document)):
             stand_ins.append(item)
     return before.with_objects(stand_ins) if stand_ins else before
+
+
+def _cron_jobs_of_base(writes: Iterable[Write]) -> Iterator[Object]:
+    """Yield the earlier versions of written CronJobs, which an assumed cluster does not hold."""
+    for write in writes:
+        new = write.after.typed_object
+        if isinstance(new, CronJob) and (document := write.last_applied):
+            with suppress(WrongTypeError):
+                old = replace(typed_without_defaults(document, CronJob), metadata=new.metadata)
+                yield with_pod_links(with_unread_fields(old, document), document)
 
 
 def _changed_link_ends(result: ChangeResult, before: Snapshot) -> dict[ObjectName, ChangedObject]:

@@ -29,9 +29,8 @@ from kschedx.changes.detection.links.pod_ports import (
     moved_port,
 )
 from kschedx.changes.detection.links.service_ports import (
-    changed_services,
     describe_lost_traffic,
-    services_of,
+    services_selecting,
     target_of,
 )
 from kschedx.changes.detection.links.target_ports import target_values
@@ -156,11 +155,9 @@ def _describe_stop(workload: Rollable, pods: PodSource, change: LinkedChange) ->
     before = change.before.snapshot
     if not kept:
         state = "no Ready pod would be left"
-    elif lost := describe_lost_traffic(
-        ready, before, changed_services(before, change.after.snapshot)
-    ):
+    elif lost := describe_lost_traffic(ready, before, change.after.snapshot.all(Service)):
         state = lost
-    elif services_of(ready[0], before):
+    elif services_selecting(ready[0].labels, pods.name.namespace, before):
         state = f"{format_count(kept, 'old pod')} would still get traffic"
     else:
         state = f"{format_count(kept, 'old pod')} would keep running"
@@ -182,10 +179,8 @@ def _repairs(
     before = change.before.pod_source(pods.key)
     was = before and declared_port(before.spec, old_number)
     target = moved.name if was and moved.name and was.name == moved.name else moved.number
-    for service in change.after.objects(Service, pods.name.namespace):
-        if not service.has_endpoints:
-            continue
-        if service.spec.selector.items() <= pods.labels.items():
+    for stored in services_selecting(pods.labels, pods.name.namespace, change.before.snapshot):
+        if service := change.after.get(Service, stored.namespace, stored.name):
             ports = [
                 port
                 for port in service.spec.ports

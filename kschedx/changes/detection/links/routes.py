@@ -228,34 +228,52 @@ class Routes(NamedTuple):
         assert route is not None
         if change.may_make_services_in(name.namespace):
             return None
+        deleted = change.before.get(Service, name.namespace, name.name)
+        replaced = self._replaced_services(key, route, change)
+        if not (deleted or replaced or change.after.has_all(Service, name.namespace)):
+            return None
         services = change.after.objects(Service, name.namespace)
-        if deleted := change.before.get(Service, name.namespace, name.name):
+        shown = without_api_group(key.route)
+        clause = f"{shown} would send to {name}, which does not exist"
+        elsewhere = next((other for other in replaced if other.name == name.name), None)
+        if deleted:
             # A controller makes its own Service again.
             if deleted.metadata.controller or _is_switched_off(deleted, change.before):
                 return None
-            cause = "the change deletes that Service"
+            clause = f"{shown} would stop reaching {name}"
+            cause = f"the change deletes the Service, but the {shown.kind} still names it"
+            field = "name"
             meant = _successor_of(deleted, services, change)
+        elif elsewhere:
+            cause = f"the Service of that name is in namespace {elsewhere.namespace}"
+            field = "namespace"
+            meant = elsewhere.namespace
         else:
-            replaced = self._replaced_services(key, route, change)
+            field = "name"
             meant = likely_intended_name(name.name, [service.name for service in services])
             # Without a cluster, other manifests may have the Service, unless it looks like a slip.
-            if not (change.after.has_all(Service, name.namespace) or meant in replaced):
+            is_slip = any(other.name == meant for other in replaced)
+            if not (is_slip or change.after.has_all(Service, name.namespace)):
                 return None
             cause = f"the most similar Service is {meant}" if meant else ""
         paths = (backend.name_path for backend in _backends(route) if backend.service == name)
+        values = tuple(_value_at(route, (*path[:-1], field), meant) for path in paths)
         return BrokenLink(
-            (Repair(tuple(_value_at(route, path, meant) for path in paths)),) if meant else (),
+            (Repair(values),) if meant else (),
             source=new.source,
             target=new.target,
             stayed_behind=new.source,
-            clause=f"{without_api_group(key.route)} would send to {name}, which does not exist",
+            clause=clause,
             cause=cause,
         )
 
-    def _replaced_services(self, key: _Key, route: Object, change: LinkedChange) -> set[str]:
-        """Return the names of the Services that a route no longer names after the change."""
+    def _replaced_services(
+        self, key: _Key, route: Object, change: LinkedChange
+    ) -> list[ObjectName]:
+        """Return the Services that stay, and that a route no longer names after the change."""
         old = {backend.service for backend in _backends(self._route_in(change.before, key.route))}
-        return {name.name for name in old - {backend.service for backend in _backends(route)}}
+        dropped = sorted(old - {backend.service for backend in _backends(route)})
+        return [name for name in dropped if change.after.get(Service, name.namespace, name.name)]
 
 
 INGRESSES: Final = Routes((Ingress,))

@@ -6,6 +6,7 @@ Ready and still get no request.
 
 from collections.abc import Mapping, Sequence
 
+from kschedx.base.caching import cached_for_last
 from kschedx.changes.detection.links.pod_ports import declared_port
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.pod import Pod
@@ -36,27 +37,44 @@ def same_port_in(other: Service, port: ServicePort, service: Service) -> Service
     return next((each for each in unmatched if target_of(each) == target_of(port)), None)
 
 
-def services_of(pod: Pod, cluster: Snapshot) -> list[Service]:
-    """Return the Services that select a pod."""
-    services = cluster.in_namespace(Service, pod.namespace)
-    ordered = (services[key] for key in sorted(services))
-    return [service for service in ordered if service.has_endpoints and selects(service, pod)]
+_BySelector = dict[tuple[str, ...], dict[tuple[str | None, ...], list[Service]]]
+"""Services by the keys of their selector, and then by its values."""
 
 
-def changed_services(before: Snapshot, after: Snapshot) -> dict[str, Service | None]:
-    """Return the Services that differ in `after` by key, with None for those that are deleted."""
-    return {key: after.get(Service, key) for key in before.changed_keys(Service, after)}
+@cached_for_last
+def _index(services: Mapping[str, Service]) -> dict[str, _BySelector]:
+    """Index Services by namespace and selector, so that hundreds of workloads stay linear."""
+    by_namespace: dict[str, _BySelector] = {}
+    for service in services.values():
+        if service.has_endpoints:
+            keys, values = zip(*sorted(service.spec.selector.items()), strict=True)
+            by_values = by_namespace.setdefault(service.namespace, {}).setdefault(keys, {})
+            by_values.setdefault(values, []).append(service)
+    return by_namespace
+
+
+def services_selecting(
+    labels: Mapping[str, str], namespace: str, cluster: Snapshot
+) -> list[Service]:
+    """Return the Services of a namespace that select pods with these labels, sorted by name."""
+    services: list[Service] = []
+    for keys, by_values in _index(cluster.all(Service)).get(namespace, {}).items():
+        services += by_values.get(tuple(map(labels.get, keys)), ())
+    return sorted(services, key=key_of)
 
 
 def describe_lost_traffic(
-    old_pods: Sequence[Pod], before: Snapshot, changed: Mapping[str, Service | None]
+    old_pods: Sequence[Pod], before: Snapshot, after: Mapping[str, Service]
 ) -> str:
-    """Return a clause on a Service that moves away from a workload's pods; empty if none does."""
+    """Return a clause on a Service that moves away from a workload's pods; empty if none does.
+
+    `after` has all Services after the change, by key.
+    """
     pod = next((pod for pod in old_pods if pod.ready), None)
     if pod is None:
         return ""
-    for old in services_of(pod, before):
-        new = changed.get(key_of(old), old)
+    for old in services_selecting(pod.labels, pod.namespace, before):
+        new = after.get(key_of(old))
         clause = f"{ObjectName.of(old)} no longer reaches the old pods"
         if new is None or not (new.has_endpoints and selects(new, pod)):
             return clause

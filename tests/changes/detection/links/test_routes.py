@@ -59,6 +59,12 @@ CASES = {
     ),
     "a new route to the targetPort": Case(route("port: 8080"), verdict="unsafe", says="port 8080"),
     "a slip in the name": Case(SLIP, verdict="caution", says="Service shop/stores, which does not"),
+    "a route loses the Service's namespace": Case(
+        ("namespace: shop, port: 80", "port: 80"),
+        before=[route("namespace: shop, port: 80", "edge")],
+        verdict="caution",
+        says="edge/store, which does not exist: the Service of that name is in namespace shop",
+    ),
     "both ports move": Case(SERVICE_PORT, ingress_port("number: 8000")),
     "a port that the Ingress knows by number is renamed": Case(RENAMED_PORT),
     "an Ingress names the targetPort": Case(ingress_port("number: 8080")),
@@ -90,7 +96,7 @@ def test_a_deleted_service_breaks_its_route(tmp_path):
 
     (message,) = links_in(assessment_of(*command, "kubectl -n shop delete service store"))
 
-    assert message.endswith("which does not exist: the change deletes that Service")
+    assert message.endswith("the change deletes the Service, but the Ingress still names it")
     assert not links_in(assessment_of(*command, "kubectl -n shop delete service,ingress store"))
 
 
