@@ -19,7 +19,6 @@ from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_links import PodLinks
-from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
@@ -129,8 +128,8 @@ def changed_objects(writes: Iterable[Write], before: Snapshot) -> dict[ObjectNam
         new = write.after.typed_object
         if isinstance(write, Refused) or (old is None and new is None):
             continue
-        if old is None and isinstance(new, CronJob):
-            old = before.get(CronJob, key_of(new))
+        if old is None and isinstance(new, PodOwner) and new.runs_on_schedule:
+            old = before.get(type(new), key_of(new))  # see `_cron_jobs_of_base`
         name = ObjectName.of(write.item)
         versions[name] = ChangedObject(versions[name].old if name in versions else old, new, before)
     return {name: changed for name, changed in versions.items() if changed.old != changed.new}
@@ -169,9 +168,9 @@ def _cron_jobs_of_base(writes: Iterable[Write]) -> Iterator[Object]:
     """Yield the earlier versions of written CronJobs, which an assumed cluster does not hold."""
     for write in writes:
         new = write.after.typed_object
-        if isinstance(new, CronJob) and (document := write.last_applied):
+        if isinstance(new, PodOwner) and new.runs_on_schedule and (document := write.last_applied):
             with suppress(WrongTypeError):
-                old = replace(typed_without_defaults(document, CronJob), metadata=new.metadata)
+                old = replace(typed_without_defaults(document, type(new)), metadata=new.metadata)
                 yield with_pod_links(with_unread_fields(old, document), document)
 
 

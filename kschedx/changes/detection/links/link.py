@@ -6,15 +6,19 @@ its `target`. If a change moves only the container's port, the source has "staye
 
 from collections.abc import Callable, Collection, Hashable, Iterable
 from enum import Enum, StrEnum, auto
+from typing import Self
 
 from kschedx.base.record import Record
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
+from kschedx.changes.detection.links.pod_ports import DeclaredPort
+from kschedx.changes.detection.suspects import in_pod
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.repairs import Repairable
 from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.field_path import Where
 from kschedx.rows.row import Row
 
 
@@ -28,6 +32,14 @@ class LinkEnd(Record):
     """The port, name or label in the field; None if there is no single one. It is no secret."""
     default_from: SuspectField | None = None
     """The field that gives the value if a manifest lacks `field`, as a port does for its target."""
+
+    @classmethod
+    def of_port(cls, workload: ObjectName, port: DeclaredPort) -> Self:
+        containers = "initContainers" if port.is_in_sidecar else "containers"
+        container = Where(("name",), port.container)
+        item = Where(("containerPort",), str(port.number))
+        field = in_pod(containers, container, "ports", item, "containerPort")
+        return cls(workload, field, port.number)
 
 
 class LinkState(Enum):

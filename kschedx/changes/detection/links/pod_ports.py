@@ -2,11 +2,7 @@
 
 from typing import NamedTuple
 
-from kschedx.changes.detection.links.link import LinkEnd
-from kschedx.changes.detection.suspects import in_pod
 from kschedx.model.api.pod import PodSpec
-from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.field_path import Where
 
 
 class DeclaredPort(NamedTuple):
@@ -17,17 +13,6 @@ class DeclaredPort(NamedTuple):
     name: str
     protocol: str
     is_in_sidecar: bool
-
-    def as_end(self, workload: ObjectName) -> LinkEnd:
-        containers = "initContainers" if self.is_in_sidecar else "containers"
-        field = in_pod(
-            containers,
-            Where(("name",), self.container),
-            "ports",
-            Where(("containerPort",), str(self.number)),
-            "containerPort",
-        )
-        return LinkEnd(workload, field, self.number)
 
 
 def declared_ports(spec: PodSpec) -> list[DeclaredPort]:

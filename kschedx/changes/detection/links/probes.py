@@ -70,7 +70,7 @@ def find_links(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[
                 yield Link(
                     _Key(pods.key, number),
                     _end_of(probe, pods),
-                    declared.as_end(pods.name) if declared else None,
+                    LinkEnd.of_port(pods.name, declared) if declared else None,
                     LinkState.HOLDS if declared else LinkState.BROKEN,
                 )
 
@@ -130,7 +130,7 @@ def explain_moved_port(old: Link | None, new: Link, change: LinkedChange) -> Bro
     return BrokenLink(
         _repairs(probes, moved, pods, change),
         source=new.source,
-        target=moved.as_end(name),
+        target=LinkEnd.of_port(name, moved),
         stayed_behind=new.source,
         clause=clause,
         cause=f"the change moves their port from {key.number} to {moved.number}, "

@@ -92,6 +92,9 @@ class Routes(NamedTuple):
             return old.spec.type == "ExternalName" or bool(
                 self._known_as(old) - self._known_as(new)
             )
+        # In an assumed cluster, a new Service may replace one of a chart that was not rendered.
+        if isinstance(new, Service) and changed.cluster.invented_node_count:
+            return True
         return self._has_new_backend(changed)
 
     def may_lose_service(self, changed: ChangedObject) -> bool:

@@ -84,7 +84,7 @@ def _link(service: Service, port: ServicePort, number: int, pods: PodSource) -> 
     return Link(
         _Key(name, number, port.protocol or "TCP", pods.key),
         LinkEnd(name, field, number, default_from=SuspectField((*in_port, "port"))),
-        declared.as_end(pods.name) if declared else LinkEnd(pods.name),
+        LinkEnd.of_port(pods.name, declared) if declared else LinkEnd(pods.name),
         LinkState.HOLDS if declared else LinkState.BROKEN,
     )
 
@@ -193,7 +193,7 @@ def explain_moved_port(
     return BrokenLink(
         (*_by_name(ends, moved), _by_number(ends, moved)),
         source=new.source,
-        target=moved.as_end(ends.pods.name),
+        target=LinkEnd.of_port(ends.pods.name, moved),
         stayed_behind=new.source,
         clause=clause,
         cause=f"the change moves their port from {number} to {moved.number}, "
@@ -226,7 +226,7 @@ def explain_moved_target(
     return BrokenLink(
         (*_by_name(ends, meant), _by_number(ends, meant)),
         source=new.source,
-        target=meant.as_end(ends.pods.name),
+        target=LinkEnd.of_port(ends.pods.name, meant),
         stayed_behind=new.source,
         clause=clause,
         cause=f"the change makes it send to port {number}, "
@@ -238,7 +238,7 @@ def explain_moved_target(
 def explain_old_pods(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
     """Explain a target that moves together with the declared port, away from the old pods."""
     ends = _ends_of(new, change)
-    moved = ends and ends.moved_port
+    moved = ends.moved_port if ends else None
     if ends is None or ends.is_headless or moved is None or moved.number != ends.key.number:
         return None
     workload = ends.pods.item
@@ -265,7 +265,7 @@ def explain_old_pods(old: Link | None, new: Link, change: LinkedChange) -> Broke
     return BrokenLink(
         _by_name(ends, moved) or (Repair(action=in_two_steps),),
         source=new.source,
-        target=moved.as_end(ends.pods.name),
+        target=LinkEnd.of_port(ends.pods.name, moved),
         stayed_behind=new.source,
         clause=f"{service} may not reach the {which} pods of {ends.pods.name} during the rollout",
         cause=cause,

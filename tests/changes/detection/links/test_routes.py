@@ -125,3 +125,11 @@ def test_an_app_that_is_switched_off_is_left_alone(tmp_path):
     case = Case(SERVICE_PORT, before=[in_spec("replicas: 0"), NO_AUTOSCALER])
 
     case.verify(tmp_path, only=("try", "check"))
+
+
+def test_a_service_that_joins_the_manifests_must_have_the_port_of_its_route(tmp_path):
+    service, _ = removed("Service", "store")
+    moved = service.replace(*SERVICE_PORT)
+    case = Case(added(moved), before=[(service, "")], verdict="unsafe", says="only port 8000")
+
+    case.verify(tmp_path, only=("no cluster",))
