@@ -9,9 +9,9 @@ from pathlib import Path
 
 import yaml
 
+from tests.changes.detection.links.fix_law import assert_fix_1_mends, assessment_of
 from tests.changes.detection.manifests import listed
 from tests.changes.detection.recordings import merged
-from tests.questions import ask, check_without_fixes
 
 APP = Path(__file__).with_name("app.yaml").read_text()
 NODES = "n1", "n2", "n3"
@@ -65,6 +65,14 @@ class Case:
         self.verdict = verdict
         self.says = (says,) if isinstance(says, str) else says
 
+    @classmethod
+    def of_objects(cls, before, after):
+        """Return the change from some objects to others, in place of the app."""
+        case = cls()
+        case.base = yaml.safe_dump_all(before)
+        case.new = yaml.safe_dump_all(after)
+        return case
+
     def write(self, folder):
         """Write base.yaml, new.yaml and cluster.json, in which the base runs."""
         (folder / "base.yaml").write_text(self.base)
@@ -83,7 +91,10 @@ class Case:
         }
 
     def verify(self, folder, only=("try", "check", "no cluster")):
-        """Assert that the commands give the verdict, and report just these broken links."""
+        """Assert that the commands give the verdict, and report just these broken links.
+
+        If all commands report a link, their fix 1 must mend it.
+        """
         commands = self.commands(folder)
         for name in only:
             assessment = assessment_of(*commands[name])
@@ -92,15 +103,8 @@ class Case:
             assert len(links) == len(self.says), (name, links)
             for phrase, message in zip(self.says, links, strict=True):
                 assert phrase in message, name
-
-
-def assessment_of(command, *arguments):
-    """Return the assessment of a command line, without a search for fixes."""
-    options = () if command == "check" else ("--no-fixes",)
-    with check_without_fixes():
-        answer = ask(command, "-o", "json", *options, *arguments)
-    assert answer.out, answer.err
-    return json.loads(answer.out)["assessment"]
+        if self.says and len(only) == len(commands):
+            assert_fix_1_mends(self, folder)
 
 
 def replaced(text, replacements):

@@ -1,4 +1,4 @@
-"""How the fix of a broken link is worded and delivered. `test_fix_law.py` tests that it works."""
+"""How the fix of a broken link is worded and delivered. `fix_law.py` tests that it works."""
 
 import json
 

@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.changes.detection.links.app import Case
+from tests.changes.detection.links.fix_law import assert_fix_1_mends
 from tests.changes.detection.manifests import (
     both_reports,
     deployment,
@@ -321,6 +323,9 @@ def test_check_and_try_report_only_a_link_that_the_change_breaks(case, tmp_path)
         risks = [risk for risk in report["assessment"]["risks"] if risk["code"] == "broken-link"]
         assert [risk["verdict"] for risk in risks] == (["caution"] if words else [])
         assert (words or "") in messages(report, "broken-link")
+    if words:
+        after = {key_of(item): item for item in (*before, *written)}.values()
+        assert_fix_1_mends(Case.of_objects(before, after), tmp_path)
 
 
 @pytest.mark.parametrize(

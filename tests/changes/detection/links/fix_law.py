@@ -5,46 +5,34 @@ then be OK. A fix in words is only for an address, as no value of a variable is 
 new request, whose amount is not known.
 """
 
-import importlib
+import contextlib
 import json
 import re
-from pathlib import Path
 
-import pytest
 import yaml
 
 from kschedx.model.api.json_patch import patched_document
-from tests.changes.detection.links import test_targets
-from tests.changes.detection.links.app import Case, assessment_of
 from tests.input.repository.trees import commit, git, write
-from tests.questions import ask
+from tests.questions import ask, check_without_fixes
 
 THEN_OK = "the change is then OK"
 
 
-def _broken_cases():
-    for path in sorted(Path(__file__).parent.glob("test_*.py")):
-        if path != Path(__file__):
-            module = importlib.import_module(f"{__package__}.{path.stem}")
-            for name, case in getattr(module, "CASES", {}).items():
-                if isinstance(case, Case) and case.says:
-                    yield f"{path.stem.removeprefix('test_')}: {name}", case
+def assert_fix_1_mends(case, folder):
+    """Assert the law for a `Case` that breaks a link, in `try` and in `check --diff`."""
+    _assert_for_try(case, folder)
+    (folder / "repository").mkdir(exist_ok=True)
+    with contextlib.chdir(folder / "repository"):
+        _assert_for_patch(case)
 
 
-def _case_of_objects(before, written):
-    """Return the `Case` that writes some objects into a cluster which has those `before`."""
-    case = Case(verdict="caution")
-    after = {test_targets.key_of(item): item for item in (*before, *written)}
-    case.base = yaml.safe_dump_all(before)
-    case.new = yaml.safe_dump_all(after.values())
-    return case
-
-
-BROKEN = dict(_broken_cases()) | {
-    f"targets: {name}": _case_of_objects(before, written)
-    for name, (before, written, words) in test_targets.CASES.items()
-    if words
-}
+def assessment_of(command, *arguments):
+    """Return the assessment of a command line, without a search for fixes."""
+    options = () if command == "check" else ("--no-fixes",)
+    with check_without_fixes():
+        answer = ask(command, "-o", "json", *options, *arguments)
+    assert answer.out, answer.err
+    return json.loads(answer.out)["assessment"]
 
 
 def links_in(assessment):
@@ -90,16 +78,14 @@ def follow(fix, manifests, file):
     return "\n".join(lines if apply in lines else [*lines, apply])
 
 
-@pytest.mark.parametrize("name", BROKEN)
-def test_fix_1_of_try_mends_the_link(name, tmp_path):
+def _assert_for_try(case, folder):
     """Only the changed objects are applied, so that the fix has to reach the others."""
-    case = BROKEN[name]
-    *command, script = case.commands(tmp_path)["try"]
+    *command, script = case.commands(folder)["try"]
     left_out = list(yaml.safe_load_all(case.base))
     manifests = [each for each in yaml.safe_load_all(case.new) if each and each not in left_out]
     if not manifests:
         return  # the case only removes an object, which `kubectl apply` does not do
-    file = tmp_path / "new.yaml"
+    file = folder / "new.yaml"
     file.write_text(yaml.safe_dump_all(manifests))
 
     report = json.loads(ask(*command, "-o", "json", script).out)
@@ -114,10 +100,7 @@ def test_fix_1_of_try_mends_the_link(name, tmp_path):
     assert_mended(fix, report["assessment"], after)
 
 
-@pytest.mark.parametrize("name", BROKEN)
-def test_the_patch_of_check_applies_and_mends_the_link(name, tmp_path, monkeypatch):
-    case = BROKEN[name]
-    monkeypatch.chdir(tmp_path)
+def _assert_for_patch(case):
     commit({"app.yaml": case.base})
     write({"app.yaml": case.new})
     command = "check", ".", "--no-config", "--no-cluster", "--base-ref", "HEAD"
