@@ -29,9 +29,8 @@ from kschedx.changes.detection.links.pod_ports import (
     moved_port,
 )
 from kschedx.changes.detection.links.service_ports import (
-    changed_services,
     describe_lost_traffic,
-    services_of,
+    services_selecting,
     target_of,
 )
 from kschedx.changes.detection.links.target_ports import target_values
@@ -71,7 +70,7 @@ def find_links(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[
                 yield Link(
                     _Key(pods.key, number),
                     _end_of(probe, pods),
-                    declared.as_end(pods.name) if declared else None,
+                    LinkEnd.of_port(pods.name, declared) if declared else None,
                     LinkState.HOLDS if declared else LinkState.BROKEN,
                 )
 
@@ -131,7 +130,7 @@ def explain_moved_port(old: Link | None, new: Link, change: LinkedChange) -> Bro
     return BrokenLink(
         _repairs(probes, moved, pods, change),
         source=new.source,
-        target=moved.as_end(name),
+        target=LinkEnd.of_port(name, moved),
         stayed_behind=new.source,
         clause=clause,
         cause=f"the change moves their port from {key.number} to {moved.number}, "
@@ -156,11 +155,9 @@ def _describe_stop(workload: Rollable, pods: PodSource, change: LinkedChange) ->
     before = change.before.snapshot
     if not kept:
         state = "no Ready pod would be left"
-    elif lost := describe_lost_traffic(
-        ready, before, changed_services(before, change.after.snapshot)
-    ):
+    elif lost := describe_lost_traffic(ready, before, change.after.snapshot.all(Service)):
         state = lost
-    elif services_of(ready[0], before):
+    elif services_selecting(ready[0].labels, pods.name.namespace, before):
         state = f"{format_count(kept, 'old pod')} would still get traffic"
     else:
         state = f"{format_count(kept, 'old pod')} would keep running"
@@ -182,10 +179,8 @@ def _repairs(
     before = change.before.pod_source(pods.key)
     was = before and declared_port(before.spec, old_number)
     target = moved.name if was and moved.name and was.name == moved.name else moved.number
-    for service in change.after.objects(Service, pods.name.namespace):
-        if not service.has_endpoints:
-            continue
-        if service.spec.selector.items() <= pods.labels.items():
+    for stored in services_selecting(pods.labels, pods.name.namespace, change.before.snapshot):
+        if service := change.after.get(Service, stored.namespace, stored.name):
             ports = [
                 port
                 for port in service.spec.ports
