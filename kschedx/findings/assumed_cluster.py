@@ -4,12 +4,11 @@ This assumed cluster has nodes with practically unlimited room, and whatever the
 labels, namespaces, priority classes and claims. So what fails in it fails for a reason in the
 manifests, or for lack of nodes or zones, as with 5 replicas that must keep apart on 3 nodes.
 
-Each distinct node selection of the pods gets its own group of nodes, called a pool. The "base" is
-the version of the manifests that was applied last.
+A "pool" is the group of nodes for one node selection. The "base" is the version of the manifests
+that was applied last.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
@@ -23,23 +22,25 @@ from kschedx.findings.finished_jobs import is_soon_deleted
 from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
-from kschedx.model.api.meta import LabelSelector, Object, ObjectMeta, StringMap
-from kschedx.model.api.node import Node, NodeStatus
+from kschedx.model.api.meta import LabelSelector, Object, ObjectMeta
+from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Affinity, Pod, PodSpec, PodStatus
-from kschedx.model.api.quantity import Quantity
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.api.selectors import (
-    IN,
-    NodeSelectorTerm,
-    Requirement,
     SelectorError,
     parse_label_selector,
 )
 from kschedx.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec, StorageClass
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.scheduling.kubelet_features import features_needed_by_any
-from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE, RequiredNodeAffinity
+from kschedx.model.cluster.nodes.assumed_nodes import (
+    USUAL_LABELS,
+    labels_for,
+    make_nodes,
+    pools_selected_by,
+    topology_keys,
+)
+from kschedx.model.cluster.scheduling.placement import ZONE, RequiredNodeAffinity
 from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.wording.references import ObjectName
@@ -50,24 +51,12 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
 
-_USUAL_LABELS: Final[Mapping[str, tuple[str, ...]]] = {
-    ZONE: ("zone-a", "zone-b", "zone-c"),
-    "kubernetes.io/os": ("linux",),
-    "kubernetes.io/arch": ("amd64",),
-}
-"""The node labels that every cluster is assumed to have, with their values."""
-_NODE_CAPACITY: Final = {"cpu": "100k", "memory": "1Pi", "ephemeral-storage": "1Pi", "pods": "100k"}
-"""The capacity of an assumed node, which is so large that it never runs out."""
 _UNKNOWN_KINDS: Final = frozenset(
     kind.name
     for kind in kinds.ALL
     if kind.is_custom or kind in kinds.DEVICE_KINDS or kind.type is StorageClass
 )
 """The kinds that nothing is assumed about. Whatever depends on them is reported as not checked."""
-_Rule = tuple[str, str, tuple[str, ...]]
-"""The key, operator and values of a selector's requirement."""
-_LabelChoices = Mapping[str, Sequence[str]]
-"""For each label key, the values that the label may have. This also describes a pool."""
 
 
 def assumed_cluster(change: ManifestChange, nodes: int) -> Snapshot:
@@ -86,7 +75,7 @@ def assumed_cluster(change: ManifestChange, nodes: int) -> Snapshot:
     needed = (item for pod in pods for item in _objects_needed_by(pod))
     missing = [item for item in needed if (type(item), key_of(item)) not in in_manifests]
     claims = [item for item in missing if isinstance(item, PersistentVolumeClaim)]
-    assumed_nodes = _make_nodes(pods, _pools_selected_by(pods), nodes)
+    assumed_nodes = make_nodes(pods, pools_selected_by(pods), nodes)
     bound_storage = bind_immediate_claims(claims, empty, Release())
     return empty.with_objects(
         (*missing, *bound_storage, *assumed_nodes, *_invent_affinity_partners(pods, assumed_nodes))
@@ -121,13 +110,13 @@ def smaller_assumed_clusters(
         if not any(map(_keeps_apart, pods)):
             continue
         affinities = [RequiredNodeAffinity.of(pod) for pod in pods]
-        pools = _pools_selected_by(pods)
+        pools = pools_selected_by(pods)
         usable_count = sum(any(affinity.matches(node) for affinity in affinities) for node in nodes)
-        pool_nodes = _make_nodes(all_pods, pools, cluster.assumed_pool_size)
+        pool_nodes = make_nodes(all_pods, pools, cluster.assumed_pool_size)
         if usable_count <= len(pool_nodes):
             continue  # it can use no more nodes than its own pools have anyway
         # A pod that must run beside a pod of another pool does need that pool's nodes.
-        pods_of_other_pools = [other for other in all_pods if _pools_selected_by([other]) != pools]
+        pods_of_other_pools = [other for other in all_pods if pools_selected_by([other]) != pools]
         if any(_has_affinity_partner(pod, pods_of_other_pools) for pod in pods):
             continue
         _, workloads = by_pools.setdefault(tuple(map(repr, pools)), (pool_nodes, set()))
@@ -160,8 +149,8 @@ def _is_limited_by_node_count(pod: Pod) -> bool:
 
     They would not if the pod only keeps apart by zone, because there are never more zones.
     """
-    keys = set(_topology_keys(pod.spec))
-    has_only_fixed_domains = bool(keys) and keys <= _USUAL_LABELS.keys()
+    keys = set(topology_keys(pod.spec))
+    has_only_fixed_domains = bool(keys) and keys <= USUAL_LABELS.keys()
     return _keeps_apart(pod) and not has_only_fixed_domains
 
 
@@ -223,7 +212,7 @@ def with_base_installed(
 def describe_assumed_cluster(cluster: Snapshot) -> str:
     """Return the note that says what the cluster is assumed to be."""
     nodes = cluster.assumed_pool_size
-    zones = min(cluster.assumed_pool_size, len(_USUAL_LABELS[ZONE]))
+    zones = min(cluster.assumed_pool_size, len(USUAL_LABELS[ZONE]))
     per_pool = " for each node selector" if len(cluster.all(Node)) > nodes else ""
     return (
         f"assumed {format_count(nodes, 'node')} (--nodes) "
@@ -272,119 +261,6 @@ def _objects_needed_by(pod: Pod) -> Iterator[Object]:
         yield PersistentVolumeClaim(metadata=ObjectMeta(name, pod.namespace), spec=shared)
 
 
-def _pools_selected_by(pods: Iterable[Pod]) -> list[_LabelChoices]:
-    """Return the distinct sets of node labels that the pods select."""
-    pools: list[_LabelChoices] = []
-    for pod in pods:
-        for pool in _selected_labels(pod.spec):
-            if pool not in pools:
-                pools.append(pool)
-    return pools
-
-
-def _make_nodes(pods: Sequence[Pod], pools: Sequence[_LabelChoices], count: int) -> list[Node]:
-    """Return `count` nodes for each pool, with each resource, topology label and feature of `pods`.
-
-    A pool that selects nodes by name gets exactly the named nodes instead.
-    """
-    capacity: dict[str, Quantity] = {}
-    for pod in pods:
-        for container in containers_of(pod.spec):
-            for resource in (*container.resources.requests, *container.resources.limits):
-                capacity[resource] = "1Pi"
-    capacity.update(_NODE_CAPACITY)
-    # For a topology key such as a rack, every node is a domain of its own.
-    other_topology_keys = {key for pod in pods for key in _topology_keys(pod.spec)} - set(
-        _USUAL_LABELS
-    )
-
-    features = features_needed_by_any([pod.spec for pod in pods])
-    status = NodeStatus(capacity, capacity, declared_features=features)
-
-    nodes: dict[str, Node] = {}
-    for pool in pools or [_USUAL_LABELS]:
-        node_count = len(pool.get(HOSTNAME, ())) or count
-        for index in range(node_count):
-            # The nodes take turns with the values of a label, such as the zones.
-            pool_labels = {key: values[index % len(values)] for key, values in pool.items()}
-            name = pool_labels.get(HOSTNAME, f"node-{len(nodes) + 1}")
-            labels = dict.fromkeys((HOSTNAME, *sorted(other_topology_keys)), name) | pool_labels
-            if name in nodes:
-                labels |= nodes[name].labels  # several pools name this node
-            nodes[name] = Node(metadata=ObjectMeta(name, labels=labels), status=status)
-    return list(nodes.values())
-
-
-def _selected_labels(spec: PodSpec) -> Iterator[_LabelChoices]:
-    """Yield the node labels that the pod asks for, once for each term of its node affinity."""
-    affinity = (spec.affinity or Affinity()).node_affinity
-    terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
-    node_selector = spec.node_selector | ({HOSTNAME: spec.node_name} if spec.node_name else {})
-    for term in terms or (NodeSelectorTerm(),):
-        rules: list[_Rule] = [(key, IN, (value,)) for key, value in node_selector.items()]
-        rules += [
-            (requirement.key, requirement.operator, requirement.values)
-            for requirement in term.match_expressions
-        ]
-        # matchFields can only test a node's name, which is also the value of its hostname label.
-        rules += [
-            (HOSTNAME, requirement.operator, requirement.values)
-            for requirement in term.match_fields
-        ]
-        yield _labels_that_meet(rules, _USUAL_LABELS)
-
-
-def _labels_that_meet(rules: Sequence[_Rule], defaults: _LabelChoices) -> _LabelChoices:
-    """Return labels that meet all `rules`, starting from the labels in `defaults`.
-
-    A key is left out if no value meets its rules. A key that is not in `defaults` is also left out
-    if its rules are met without the label, as with NotIn.
-    """
-    choices = dict(defaults)
-    with suppress(SelectorError):  # an invalid selector matches nothing, in any cluster
-        for key in dict.fromkeys(key for key, _, _ in rules):
-            requirements = [
-                Requirement(key, operator, values)
-                for rule_key, operator, values in rules
-                if rule_key == key
-            ]
-            default_values = choices.pop(key, ())
-            if not default_values and all(requirement.matches({}) for requirement in requirements):
-                continue
-            if matching_values := _values_that_match(key, requirements, default_values):
-                choices[key] = matching_values
-    return choices
-
-
-def _values_that_match(
-    key: str, requirements: Sequence[Requirement], default_values: Sequence[str]
-) -> tuple[str, ...]:
-    """Return values of the label `key` that meet all its requirements; empty if none is found."""
-    named_values = sorted({value for requirement in requirements for value in requirement.values})
-    # Gt and Lt are met by the number just above or below their bound.
-    near_bounds: list[str] = []
-    for requirement in requirements:
-        if requirement.bound is not None:
-            near_bounds += [str(requirement.bound + 1), str(requirement.bound - 1)]
-
-    def matches(value: str) -> bool:
-        return all(requirement.matches({key: value}) for requirement in requirements)
-
-    # The last candidate is for Exists, which any value meets.
-    for candidates in (default_values, named_values, near_bounds, ["true"]):
-        if matching_values := tuple(filter(matches, candidates)):
-            return matching_values
-    return ()
-
-
-def _topology_keys(spec: PodSpec) -> Iterator[str]:
-    """Yield the topology keys of the pod's required (anti-)affinity and spread constraints."""
-    affinity = spec.affinity or Affinity()
-    for pod_affinity in filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity)):
-        yield from (term.topology_key for term in pod_affinity.required)
-    yield from (constraint.topology_key for constraint in spec.topology_spread_constraints)
-
-
 def _invent_affinity_partners(pods: Sequence[Pod], nodes: Iterable[Node]) -> Iterator[Object]:
     """Yield a running pod on each node for every pod affinity that none of `pods` meets.
 
@@ -400,24 +276,14 @@ def _invent_affinity_partners(pods: Sequence[Pod], nodes: Iterable[Node]) -> Ite
         first_term = terms[0]
         namespace = first_term.namespaces[0] if first_term.namespaces else pod.namespace
         if first_term.namespace_selector is not None:
-            labels = _labels_for([first_term.namespace_selector])
+            labels = labels_for([first_term.namespace_selector])
             namespace = labels.get("kubernetes.io/metadata.name", f"other-{index}")
             yield Namespace(metadata=ObjectMeta(namespace, labels=labels))
         for node in nodes:
             name = f"other-{index}-{node.name}"
-            metadata = ObjectMeta(name, namespace, labels=_labels_for(selectors))
+            metadata = ObjectMeta(name, namespace, labels=labels_for(selectors))
             yield Pod(
                 metadata=metadata,
                 spec=PodSpec(node_name=node.name),
                 status=PodStatus(phase="Running"),
             )
-
-
-def _labels_for(selectors: Sequence[LabelSelector]) -> StringMap:
-    """Return labels that all the selectors match, as far as that is possible."""
-    rules: list[_Rule] = []
-    for selector in selectors:
-        rules += [(key, IN, (value,)) for key, value in selector.match_labels.items()]
-    for selector in selectors:
-        rules += [(e.key, e.operator, e.values) for e in selector.match_expressions]
-    return {key: values[0] for key, values in _labels_that_meet(rules, {}).items()}

@@ -168,7 +168,15 @@ def control_plane(
     from kschedx.replay.simulate.control_plane import ControlPlane
     from kschedx.replay.simulate.refusals import Refusals
 
-    plane = ControlPlane(scheduler, server, others, autoscaling, Refusals(snapshot, server))
+    refusals = Refusals(snapshot, server)
+    plane = ControlPlane(
+        scheduler,
+        server,
+        others,
+        autoscaling,
+        refusals,
+        assumes_room=snapshot.lacks_rest_of_cluster,
+    )
     plane.actors = BrokenActors(snapshot, plane)
     return plane
 

@@ -40,6 +40,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.selectors import EVERYTHING
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Seconds
+from kschedx.model.cluster.status.missing_facts import require_whole_cluster
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents
@@ -109,6 +110,9 @@ class Command(Record, kw_only=True):
             if not self._is_left_out(named, server)
         ]
         for named in to_send:
+            is_node = named.kind.name == Node.kind_name
+            if is_node and (self.may_change_cluster or server.snapshot.has_unread_nodes):
+                require_whole_cluster(server.snapshot)
             try:
                 self._send_object(named, server, request)
             except RefusedError as error:

@@ -57,7 +57,8 @@ from kschedx.cli.arguments.workload_edits import WorkloadEdits
 from kschedx.cli.commands.simulate_drain import resolve_node_names
 from kschedx.cli.processes import map_in_processes
 from kschedx.cli.sources.live_cluster import add_cluster_options
-from kschedx.cli.sources.reading import RequiredInput, apply_what_if_changes, require_nodes
+from kschedx.cli.sources.reading import apply_what_if_changes
+from kschedx.cli.sources.required_input import RequiredInput, with_required_nodes
 from kschedx.cli.sources.rereading import Rereader
 from kschedx.cli.sources.script_programs import ScriptPrograms
 from kschedx.input.files.manifests import parse_manifests
@@ -136,7 +137,7 @@ class Tools:
 
         key = ("pending", namespace, selector)
         what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
-        return self._answer(key, proof, ask, what_if, scope=(namespace, None))
+        return self._answer(key, proof, ask, what_if, (namespace, None), RequiredInput.PODS)
 
     def why(
         self,
@@ -169,7 +170,7 @@ class Tools:
 
         key = ("why", target, namespace, node)
         what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
-        return self._answer(key, proof, ask, what_if, scope=(namespace, target))
+        return self._answer(key, proof, ask, what_if, (namespace, target), RequiredInput.PODS)
 
     def preempt(
         self,
@@ -252,9 +253,8 @@ class Tools:
             )
 
         key = ("simulate_upgrade", workload, namespace, repr(edits), manifests, base)
-        return self._answer(
-            key, proof, ask, _WhatIf(with_objects, without_objects, add_nodes, namespace)
-        )
+        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
+        return self._answer(key, proof, ask, what_if, (namespace, workload), RequiredInput.CHANGE)
 
     def drain(
         self,
@@ -324,7 +324,8 @@ class Tools:
             return check(snapshot, change, setup)
 
         what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
-        return self._answer(("check", manifests, base, namespace), proof, ask, what_if)
+        key = ("check", manifests, base, namespace)
+        return self._answer(key, proof, ask, what_if, (namespace, None), RequiredInput.CHANGE)
 
     def try_(
         self,
@@ -370,7 +371,8 @@ class Tools:
             return try_script(snapshot, script, setup, UpgradeOptions())
 
         what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
-        return self._answer(("try", commands, namespace), proof, ask, what_if)
+        key = ("try", commands, namespace)
+        return self._answer(key, proof, ask, what_if, (namespace, None), RequiredInput.CHANGE)
 
     def failure(
         self,
@@ -452,21 +454,22 @@ class Tools:
                 "this server answers only about that one",
             )
 
-    def _answer(
+    def _answer(  # noqa: PLR0917 - each tool passes its question
         self,
         key: object,
         proof: str | None,
         ask: _ComputeReport,
         what_if: _WhatIf,
-        scope: _Scope | None = None,
+        scope: _Scope = (None, None),
+        need: RequiredInput = RequiredInput.REPLAY,
     ) -> str:
         """Compute a report by calling `ask`, cache it under `key`, and return its short form.
 
         With a `proof`, return the part of the report that this JSON Pointer selects instead.
         A cached report is then reused, even if the cluster has changed.
 
-        `scope` is the (namespace, target) that the agent asks about. Pass it only if the report
-        can be computed without the cluster's nodes. Raises ToolError for any KschedxError.
+        `scope` is the (namespace, target) that the agent asks about, and `need` what the report
+        requires of the cluster. Raises ToolError for any KschedxError.
         """
         key = (
             key,
@@ -479,11 +482,10 @@ class Tools:
             try:
                 report = self._reports.get(key) if proof is not None else None
                 if report is None:
-                    snapshot, setup = self._read_if_stale(scope or (None, None))
+                    snapshot, setup = self._read_if_stale(scope)
                     if what_if.with_objects or what_if.without_objects or what_if.add_nodes:
                         snapshot, setup, what_if_note = self._apply(what_if, snapshot, setup)
-                    if scope is None:
-                        require_nodes(snapshot, self._cluster.sources)
+                    snapshot = with_required_nodes(snapshot, need, self._cluster.sources)
                     report = add_cluster_options(ask(snapshot, setup), self._cluster.sources)
                     require_reads_for_tool(snapshot, report)
                     self._cache_report(key, report)

@@ -42,6 +42,7 @@ from kschedx.cli.sources.reading import (
     read_cluster_and_setup,
     release_from_options,
 )
+from kschedx.cli.sources.required_input import RequiredInput
 from kschedx.findings.assumed_cluster import assumed_cluster
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import RULE_OF_TOPIC
@@ -404,6 +405,7 @@ class CheckRun(Record, dict=True):
             self.display,
             self.autoscaler,
             namespace=self._namespace,
+            need=RequiredInput.CHANGE,
             live=self._live,
             writes=True,
         )

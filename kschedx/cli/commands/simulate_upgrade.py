@@ -53,6 +53,7 @@ from kschedx.cli.sources.reading import (
     read_cluster_and_setup,
     refuse_stdin_twice,
 )
+from kschedx.cli.sources.required_input import RequiredInput
 
 if TYPE_CHECKING:
     from kschedx.answers.rollouts.maximum import RequestedMaximum
@@ -268,7 +269,14 @@ def simulate_upgrade(
     refuse_stdin_twice([to or "", *(base or ()), *(sources.filenames or ())])
     live = LiveCluster(sources)
     snapshot, setup = read_cluster_and_setup(
-        sources, display, autoscaler, namespace=namespace, live=live, writes=bool(to)
+        sources,
+        display,
+        autoscaler,
+        namespace=namespace,
+        target=target,
+        need=RequiredInput.CHANGE,
+        live=live,
+        writes=bool(to),
     )
     from kschedx.answers.rollouts.upgrade import UpgradeOptions
     from kschedx.answers.rollouts.upgrade_list import simulate_all

@@ -20,7 +20,8 @@ from kschedx.cli.arguments.options import (
 )
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
-from kschedx.cli.sources.reading import EventsToRead, RequiredInput, read_cluster_and_setup
+from kschedx.cli.sources.reading import EventsToRead, read_cluster_and_setup
+from kschedx.cli.sources.required_input import RequiredInput
 
 STDOUT = "-"
 

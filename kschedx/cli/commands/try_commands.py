@@ -39,6 +39,7 @@ from kschedx.cli.printing.simulation_output import (
 )
 from kschedx.cli.sources.live_cluster import LiveCluster
 from kschedx.cli.sources.reading import max_bytes, read_cluster_and_setup, refuse_stdin_twice
+from kschedx.cli.sources.required_input import RequiredInput
 from kschedx.cli.sources.script_programs import ScriptPrograms
 
 if TYPE_CHECKING:
@@ -122,7 +123,13 @@ def try_commands(
     _drop_script_from_arguments()
     live = LiveCluster(sources)
     snapshot, setup = read_cluster_and_setup(
-        sources, display, autoscaler, namespace=namespace, live=live, writes=True
+        sources,
+        display,
+        autoscaler,
+        namespace=namespace,
+        need=RequiredInput.CHANGE,
+        live=live,
+        writes=True,
     )
     from kschedx.answers.any_change.script import try_script
     from kschedx.answers.any_change.written_objects import writes_of_script

@@ -19,7 +19,8 @@ from kschedx.cli.arguments.options import (
 )
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
-from kschedx.cli.sources.reading import RequiredInput, read_cluster_and_setup, require_nodes
+from kschedx.cli.sources.reading import read_cluster_and_setup
+from kschedx.cli.sources.required_input import RequiredInput, require_nodes
 
 
 @with_option_groups

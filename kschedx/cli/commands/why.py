@@ -28,7 +28,8 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.printing.answer_writer import AnswerWriter
 from kschedx.cli.printing.writing import write_fix
 from kschedx.cli.sources.live_cluster import add_cluster_options
-from kschedx.cli.sources.reading import EventsToRead, RequiredInput, read_cluster_and_setup
+from kschedx.cli.sources.reading import EventsToRead, read_cluster_and_setup
+from kschedx.cli.sources.required_input import RequiredInput
 
 if TYPE_CHECKING:
     from kschedx.output.render.text.page import Style

@@ -19,36 +19,29 @@ from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kschedx.base.errors import EXIT_USAGE, RIGHTS_HINT, KschedxError, UsageError
+from kschedx.base.errors import EXIT_USAGE, KschedxError, UsageError
 from kschedx.base.words import printable
 from kschedx.cli import garbage_collection
 from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.sources.live_cluster import EarlyViewBuilder, LiveCluster
+from kschedx.cli.sources.required_input import (
+    RequiredInput,
+    require_whole_objects,
+    required_kinds,
+    with_required_kinds,
+    with_required_nodes,
+)
 
 if TYPE_CHECKING:
     from kschedx.answers.question.setup import Setup
     from kschedx.answers.question.what_if_nodes import NodeRequest
     from kschedx.input.files.sources import OnRead
-    from kschedx.model.api.meta import Object
     from kschedx.model.api.pod import Pod
     from kschedx.model.api.release import Release
     from kschedx.model.snapshot.snapshot import Snapshot
     from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
     from kschedx.replay.schedulers.choice import SchedulerChoice
-
-
-class RequiredInput(enum.Enum):
-    """The objects without which a command cannot work."""
-
-    NOTHING = enum.auto()
-    PODS = enum.auto()
-    """The command needs only the pods of one namespace.
-
-    They are enough to explain the messages that the scheduler recorded on those pods.
-    """
-    REPLAY = enum.auto()
-    """All pods and all nodes, which a replay of the scheduler requires."""
 
 
 class EventsToRead(enum.Enum):
@@ -157,13 +150,13 @@ def read_cluster_and_setup(
             with_operators = find_kind((target or "").partition("/")[0]) in OPERATOR_KINDS
         base = live.read(
             display,
-            _required_kinds(need),
+            required_kinds(need),
             fallback_namespaces,
             event_scopes.get(events),
             with_operators=with_operators,
             listener=head_start if with_head_start else None,
         )
-    base = _with_required_kinds(base, need)
+    base = with_required_kinds(base, need)
 
     # `base` is the cluster as it was read, and `what_if` is that after --with and --without.
     with file_progress_bar(added_files, display) as on_read:
@@ -171,10 +164,9 @@ def read_cluster_and_setup(
             base, added_files, without, size_limit, on_read, namespace=default_namespace
         )
     if not takes_excerpts:
-        _require_whole_objects(what_if)
-    if need is RequiredInput.REPLAY:
-        require_nodes(what_if, sources)
+        require_whole_objects(what_if)
     on_raw(what_if)
+    what_if = with_required_nodes(what_if, need, sources)
     removed_pods = [base.get(Pod, key) for kind, key in without if kind is Pod]
     with progress_bar(sys.stderr, "applying defaults", quiet=display.quiet):
         snapshot, setup = _apply_defaults_and_set_up(
@@ -234,7 +226,7 @@ def apply_what_if_changes(
     added = [Document("with_objects", text.encode(errors="replace"))] if text else []
     names = [parse_object_name(name, namespace) for name in without]
     what_if = apply_with_without(raw, added, names, max_bytes(sources), namespace=namespace)
-    _require_whole_objects(what_if)
+    require_whole_objects(what_if)
     removed_pods = (raw.get(Pod, key) for kind, key in names if kind is Pod)
     snapshot, setup = _apply_defaults_and_set_up(
         what_if, filter(None, removed_pods), _scheduler_choice(sources)
@@ -263,7 +255,7 @@ def _with_what_if_nodes(
     from kschedx.answers.question.what_if_nodes import with_what_if_nodes
 
     # The size and the taints of a node cannot be copied from pasted text that lacks them.
-    _require_whole_objects(snapshot)
+    require_whole_objects(snapshot)
     return with_what_if_nodes(setup.view_of(snapshot, setup.scheduler), requests).snapshot
 
 
@@ -343,17 +335,6 @@ def _candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
         case [first, _]:  # KIND/NAME or NAMESPACE/POD
             return tuple(dict.fromkeys((default, first))) if find_kind(first) else (first,)
     return (default,)
-
-
-def _required_kinds(need: RequiredInput) -> "tuple[type[Object], ...]":
-    from kschedx.model.api.node import Node
-    from kschedx.model.api.pod import Pod
-
-    return {
-        RequiredInput.NOTHING: (),
-        RequiredInput.PODS: (Pod,),
-        RequiredInput.REPLAY: (Pod, Node),
-    }[need]
 
 
 @contextmanager
@@ -452,60 +433,6 @@ def _refuse_cluster_options(sources: Sources, other_option: str) -> None:
         if is_given and name != "kuberc":  # --kuberc has kubectl's preferences, not a cluster
             option = name.rstrip("_").replace("_", "-")
             raise UsageError("options-contradict", f"--{option} cannot be used with {other_option}")
-
-
-def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
-    """Raise KschedxError if the cluster's nodes were not read into the snapshot.
-
-    A cluster that really has no nodes is not an error.
-    """
-    from kschedx.model.api.node import Node
-
-    _require_kinds(snapshot, RequiredInput.REPLAY)
-    if not snapshot.all(Node) and not snapshot.was_read(Node):
-        raise KschedxError(
-            "no-nodes",
-            f"no nodes in {', '.join(sources.filenames or ())}",
-            hint="save them too: kubectl get pods,nodes -A -o json > FILE; "
-            "kschedx why explains the scheduler's recorded messages without nodes",
-        )
-
-
-def _require_whole_objects(snapshot: "Snapshot") -> None:
-    """Raise KschedxError if the input lacks fields of an object, as pasted kubectl output does.
-
-    Only `kschedx why` can use such input, because it can explain the message that the scheduler
-    has recorded on a pod.
-    """
-    if snapshot.unknown_fields:
-        kind, key = next(iter(snapshot.unknown_fields))
-        raise KschedxError(
-            "fields-not-read",
-            f"{snapshot.sources[kind, key]}: not checked: this text lacks fields of "
-            f"{kind.kind_name} {key} that the command needs",
-            hint="kschedx why reads such text; for this command, use kschedx snapshot or "
-            "kubectl get -o json",
-        )
-
-
-def _require_kinds(snapshot: "Snapshot", need: RequiredInput) -> None:
-    """Raise KschedxError if the user lacked permission to list a kind that the command needs."""
-    for kind in _required_kinds(need):
-        if kind.kind_name in snapshot.unreadable_kinds:
-            raise KschedxError(
-                # A snapshot from files has no context namespace.
-                "essential-unread" if snapshot.context_namespace is None else "forbidden",
-                f"no {kind.kind_name.lower()}s were read, because listing them was forbidden",
-                hint=RIGHTS_HINT,
-            )
-
-
-def _with_required_kinds(snapshot: "Snapshot", need: RequiredInput) -> "Snapshot":
-    """Check that the needed kinds were read. For a replay, infer the missing ReplicaSets."""
-    from kschedx.model.cluster.workloads.missing_owners import with_implied_replica_sets
-
-    _require_kinds(snapshot, need)
-    return with_implied_replica_sets(snapshot) if need is RequiredInput.REPLAY else snapshot
 
 
 def release_from_options(sources: Sources) -> "Release":

@@ -13,7 +13,8 @@ from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli import garbage_collection
 from kschedx.cli.arguments.options import AutoscalerOptions, Display, ServerQueryOptions, Sources
 from kschedx.cli.sources.live_cluster import LiveCluster
-from kschedx.cli.sources.reading import EventsToRead, RequiredInput, read_cluster_and_setup
+from kschedx.cli.sources.reading import EventsToRead, read_cluster_and_setup
+from kschedx.cli.sources.required_input import RequiredInput
 
 if TYPE_CHECKING:
     from kschedx.answers.question.setup import Setup

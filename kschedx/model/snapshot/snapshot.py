@@ -292,10 +292,20 @@ class Snapshot(Record):
         return self.assumed_pool_size > 0
 
     @property
+    def has_unread_nodes(self) -> bool:
+        """Whether the assumed nodes stand for those of a real cluster, which were not read."""
+        return self.has_assumed_nodes and not self.is_invented
+
+    @property
+    def lacks_rest_of_cluster(self) -> bool:
+        """Whether only namespaces of a real cluster were read, and at most the nodes besides."""
+        return self.has_unread_nodes or self.only_namespace is not None
+
+    @property
     def has_all_pods(self) -> bool:
         """Whether the pods of all namespaces were read, so that the free room of nodes is known."""
         as_read = self.before_changes or self
-        return as_read.was_read(Pod) and not as_read.lacks_pods and as_read.only_namespace is None
+        return as_read.was_read(Pod) and not (as_read.lacks_pods or as_read.lacks_rest_of_cluster)
 
     def all(self, kind: type[T]) -> Mapping[str, T]:
         """Return all objects of a kind by key; empty if there are none or the kind was not read."""

@@ -26,7 +26,8 @@ class Decision(Record):
 
     The key is the text of the cause, such as "insufficient cpu".
     """
-    node_count: int = 0
+    node_count: int | None = 0
+    """The number of nodes that were tried; None if they are assumed, and must not be counted."""
     preemption: Preemption | None = None
     unknown_reason: str = ""
     """The reason why the scheduler's decision is unknown; empty if it is known."""
@@ -84,8 +85,10 @@ def sort_by_count(counts: Mapping[str, int]) -> dict[str, int]:
     return dict(sorted(counted, key=lambda item: (-item[1], item[0])))
 
 
-def format_rejection(causes: Mapping[str, int], nodes: int) -> str:
+def format_rejection(causes: Mapping[str, int], nodes: int | None) -> str:
     """Format the causes of a failed attempt, such as "0 of 3 nodes: 3 insufficient cpu"."""
+    if nodes is None:
+        return ", ".join(causes)
     counts = ", ".join(f"{count} {subject}" for subject, count in causes.items())
     return f"0 of {format_count(nodes, 'node')}" + (f": {counts}" if counts else "")
 

@@ -21,7 +21,7 @@ from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.factory import Autoscaling
-from kschedx.replay.engine.scheduler import Ability, Scheduler
+from kschedx.replay.engine.scheduler import Ability, Decisions, Scheduler
 from kschedx.replay.simulate.actors import Actors
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.refusals import Refusals
@@ -63,19 +63,21 @@ class SharedViews:
 class ControlPlane:
     """The parts of a cluster's control plane that all simulations share."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - the parts of a control plane
         self,
         scheduler: Scheduler,
         server: Release,
         others: Mapping[str, Scheduler] = MappingProxyType({}),
         autoscaling: Autoscaling | None = None,
         refusals: Refusals | None = None,
+        *,
+        assumes_room: bool = False,
     ) -> None:
         """Set up the control plane.
 
         `server` is the Kubernetes release of the API server and the controllers. `others` holds
-        further schedulers by schedulerName. Raises KschedxError if `scheduler` does not support
-        simulations.
+        further schedulers by schedulerName. `assumes_room` is for a cluster of which only
+        namespaces were read. Raises KschedxError if `scheduler` does not support simulations.
         """
         scheduler.require(Ability.SIMULATE)
         self.scheduler = scheduler
@@ -86,7 +88,8 @@ class ControlPlane:
         """Tells why the API server would refuse a new pod."""
         self.actors = Actors()
         """What is wrong with the real cluster's controllers, autoscalers and provisioners."""
-        self.decisions = scheduler.new_decision_cache()
+        self._assumes_room = assumes_room
+        self.decisions = self._new_decisions()
         """Decides where pods are scheduled, and caches those decisions."""
         self.views = SharedViews(scheduler.accounting)
         self.equivalence_key = lru_cache(_MAX_CACHED_KEYS)(
@@ -101,11 +104,19 @@ class ControlPlane:
         self._initial_states: dict[int, InitialState] = {}
         """The initial states that were built so far, by the `id` of their snapshot."""
 
+    def _new_decisions(self) -> Decisions:
+        decisions = self.scheduler.new_decision_cache()
+        if not self._assumes_room:
+            return decisions
+        from kschedx.replay.simulate.assumed_room import AssumedRoomDecisions
+
+        return AssumedRoomDecisions(decisions)
+
     def with_separate_caches(self) -> Self:
         """Return a copy of the control plane with its own, empty caches of decisions and views."""
         other = copy.copy(self)
         other.__dict__.pop("without_ties", None)  # this cached property uses the old caches
-        other.decisions = self.scheduler.new_decision_cache()
+        other.decisions = self._new_decisions()
         other.views = SharedViews(self.scheduler.accounting)
         return other
 

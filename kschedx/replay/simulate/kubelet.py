@@ -66,6 +66,9 @@ def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
 
 def admit(world: World, live: LivePod) -> None:
     """Run kubelet admission for a pod that was just bound, and start or reject the pod."""
+    if world.snapshot.has_unread_nodes:  # the real node is one that admits the pod
+        start(world, live)
+        return
     failure = admission_failure(live, world.cluster.nodes[live.node])
     if failure is not None:
         _reject(world, live, *failure)

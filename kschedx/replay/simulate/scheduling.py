@@ -22,6 +22,8 @@ from typing import Final
 
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.leaderworkerset import GROUP_INDEX_LABEL
+from kschedx.model.cluster.nodes.assumed_nodes import make_nodes
+from kschedx.model.cluster.scheduling.placement import HOSTNAME
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import Preemption
 from kschedx.replay.engine.candidates import displaced_nominees
@@ -224,6 +226,12 @@ def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: Li
 
 def _start_on_named_node(world: World, live: LivePod) -> None:
     """Start a new pod that sets spec.nodeName, if that node exists and its kubelet admits it."""
+    if world.snapshot.has_unread_nodes:
+        if world.cache.node(live.node) is None:
+            pool = {HOSTNAME: (live.node,)}
+            world.cluster = world.cluster.with_objects(make_nodes([live.pod], [pool], count=1))
+        bind(world, live, live.node)
+        return
     node = world.cache.node(live.node)
     if node is not None and kubelet.admission_failure(live, node) is None:
         bind(world, live, node.name)

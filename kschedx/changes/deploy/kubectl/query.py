@@ -15,7 +15,9 @@ from kschedx.changes.deploy.kubectl.flags import GLOBAL_FLAGS, KubectlCall, pars
 from kschedx.changes.deploy.kubectl.json_path import JsonPath, parse_json_path
 from kschedx.changes.deploy.selection import Selection, parse_selection
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
+from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.status.missing_facts import require_whole_cluster
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.model.snapshot.unknown_fields import LABELS
@@ -67,6 +69,8 @@ class Query(Record):
     def find(self, named: RequestedObject, snapshot: Snapshot) -> list[Object]:
         """Return the objects for one entry of the selection, if the input shows enough of them."""
         kind = require_simulated_kind(named)
+        if kind.type is Node and snapshot.has_unread_nodes:
+            require_whole_cluster(snapshot)
         default_namespace = snapshot.context_namespace or DEFAULT_NAMESPACE
         namespace = self.selection.namespace_of(named, default_namespace)
         is_in_one_namespace = kind.namespaced and not self.selection.all_namespaces

@@ -105,6 +105,21 @@ def _is_included(daemon_nodes: DaemonNodeFilter, node: NodeView) -> tuple[bool]:
     return (daemon_nodes.includes(node),)
 
 
+def nodes_of_daemon_set(daemon_set: Workload, cluster: ClusterView) -> AbstractSet[str]:
+    """Return the names of the nodes that should run a pod of the DaemonSet.
+
+    If the nodes were not read, those are the nodes of its pods, whatever it selects. A DaemonSet
+    without pods is taken to get one.
+    """
+    snapshot = cluster.snapshot
+    if not snapshot.has_unread_nodes:
+        return DaemonNodeFilter.of(daemon_set).node_names_in(cluster)
+    pods = (snapshot.before_changes or snapshot).in_namespace(Pod, daemon_set.namespace).values()
+    key = f"{daemon_set.namespace}/{daemon_set.name}"
+    names = {target_node_of(pod) for pod in pods if _daemon_set_key(pod) == key}
+    return (names & cluster.nodes.keys()) or {min(cluster.nodes)}
+
+
 def why_excluded(daemon_set: Workload, node: NodeView) -> tuple[str, str] | None:
     """Return (reason, remedy) if a DaemonSet should run no pod on the node, and otherwise None.
 
@@ -151,6 +166,8 @@ def nearest_node(daemon_set: Workload, cluster: ClusterView) -> tuple[str, str] 
     """
     nodes = cluster.nodes.values()
     node_selector = daemon_set.template.spec.node_selector
+    if cluster.snapshot.has_unread_nodes:
+        return None
     if not nodes or any(map(DaemonNodeFilter.of(daemon_set).includes, nodes)):
         return None
 

@@ -13,8 +13,10 @@ objects. A "clause" is a part of a sentence for the user.
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from kschedx.base.errors import RIGHTS_HINT, KschedxError
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.quantity import CPU, MEMORY
@@ -43,6 +45,24 @@ def describe_unseen_pods(snapshot: Snapshot) -> str:
     if not as_read.was_read(Pod):
         return "no pods were read, so every node looks empty"
     return "the input has the pods of only some namespaces" if as_read.lacks_pods else ""
+
+
+def require_whole_cluster(snapshot: Snapshot) -> None:
+    """Raise KschedxError if only namespaces were read, as a question about nodes needs more."""
+    if not snapshot.lacks_rest_of_cluster:
+        return
+    if snapshot.only_namespace is None and Node.kind_name not in snapshot.unreadable_kinds:
+        hint = "save them too: kubectl get pods,nodes -A -o json > FILE"
+        raise KschedxError(
+            "no-nodes", "the question is about nodes, and the input has none", hint=hint
+        )
+    unread = "pods in all namespaces" if snapshot.was_read(Node) else "nodes"
+    raise KschedxError(
+        # A snapshot from files has no context namespace.
+        "essential-unread" if snapshot.context_namespace is None else "forbidden",
+        f"the question is about nodes, and listing {unread} is forbidden",
+        hint=RIGHTS_HINT,
+    )
 
 
 def missing_fact(pod: Pod, source: Object, snapshot: Snapshot) -> MissingFact | None:

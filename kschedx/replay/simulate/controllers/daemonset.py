@@ -29,6 +29,7 @@ from kschedx.model.api.workloads.workload import REVISION_LABEL
 from kschedx.model.cluster.nodes.daemon_pods import (
     DaemonNodeFilter,
     all_tolerations,
+    nodes_of_daemon_set,
     pin_to_node,
     target_node_of,
 )
@@ -95,7 +96,7 @@ class _SettledPods:
         self.inputs = item, revisions
         """The DaemonSet and the revisions for which this index is valid."""
         self.snapshot = world.snapshot
-        self.should_run = set(DaemonNodeFilter.of(item).node_names_in(world.cluster))
+        self.should_run = set(nodes_of_daemon_set(item, world.cluster))
         """The names of the nodes that should run a pod of the DaemonSet."""
         self.on_node: dict[str, Sequence[LivePod]] = {}
         """The settled pod of each node that has one, by node name."""
@@ -172,7 +173,7 @@ class _IncrementalSync:
         """Take note of the nodes that were added, changed or removed since the last call."""
         changed = self._snapshot.changed_keys(Node, self.world.snapshot)
         self._snapshot = self.world.snapshot
-        if not changed:
+        if not changed or self._snapshot.has_unread_nodes:
             return
         eligible_nodes = DaemonNodeFilter.of(self.item)
         nodes = self.world.cluster.nodes
@@ -502,4 +503,4 @@ class DaemonSetController(RevisionController[DaemonSet]):
         return self._sync is not None and self._sync.is_sure_to_complete()
 
     def desired_pods(self) -> int:
-        return len(DaemonNodeFilter.of(self.item).node_names_in(self.world.cluster))
+        return len(nodes_of_daemon_set(self.item, self.world.cluster))

@@ -120,7 +120,7 @@ def _immediate_volume(
     Volumes in `taken` are not used. Returns None if the claim has to wait.
     """
     # The cluster that `check --no-cluster` invents has a volume for every claim.
-    if snapshot.is_invented:
+    if snapshot.is_invented or _is_like_bound_claim(claim, snapshot):
         return _provision_volume(claim, snapshot)
     class_name = storage_class_name(claim)
     storage_class = snapshot.get(StorageClass, class_name) if class_name else None
@@ -137,6 +137,17 @@ def _immediate_volume(
     if volume is None and can_provision:
         return _provision_volume(claim, snapshot)
     return volume
+
+
+def _is_like_bound_claim(claim: PersistentVolumeClaim, snapshot: Snapshot) -> bool:
+    """Return whether the claim's class was not read, but has given a volume to another claim."""
+    if not snapshot.lacks_rest_of_cluster or snapshot.was_read(StorageClass):
+        return False
+    if claim.spec.volume_name or claim.spec.selector:
+        return False
+    others = snapshot.all(PersistentVolumeClaim).values()
+    classes = {storage_class_name(other) for other in others if other.spec.volume_name} - {""}
+    return bool(classes) if claim.uses_default_class else storage_class_name(claim) in classes
 
 
 def bind_pod_claims(
