@@ -152,7 +152,7 @@ def _with_last_applied_ends(result: ChangeResult) -> Snapshot:
     """
     before = result.before
     documents = {write.name: write.before.document for write in reversed(result.writes)}
-    stand_ins = list(_cron_jobs_of_base(result.writes)) if before.invented_node_count else []
+    stand_ins = list(_cron_jobs_of_base(result.writes)) if before.is_invented else []
     for name, document in documents.items():
         kind = LINK_END_BY_NAME.get(name.kind)
         if kind is None or before.get(kind.type, kind.key(name.name, name.namespace)):

@@ -93,7 +93,7 @@ class Routes(NamedTuple):
                 self._known_as(old) - self._known_as(new)
             )
         # In an assumed cluster, a new Service may replace one of a chart that was not rendered.
-        if isinstance(new, Service) and changed.cluster.invented_node_count:
+        if isinstance(new, Service) and changed.cluster.is_invented:
             return True
         return self._has_new_backend(changed)
 
