@@ -159,6 +159,11 @@ class Evidence(Record, dict=True):
         return self.cluster.snapshot
 
     @property
+    def lacks_nodes_or_pods(self) -> bool:
+        """Whether no replay can show free room, as for a user who may read only one namespace."""
+        return self.cluster.lacks_nodes or self.snapshot.lacks_pods
+
+    @property
     def start_progress(self) -> StartProgress | None:
         """How far the kubelet has got in starting the pod; None unless it is Pending on a node."""
         return self.placement.progress if self.placement is not None else None

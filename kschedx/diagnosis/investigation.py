@@ -144,7 +144,12 @@ class Investigation(TracedDiagnosis):
 
         blamed = self.obstacles[0].culprit if self.obstacles else ()
         in_template = join_all([change.action_text for change in blamed if change.field])
-        return culprit_of(self.evidence, self.displacement, in_template)
+        culprit = culprit_of(self.evidence, self.displacement, in_template)
+        if culprit or blamed or not self.evidence.lacks_nodes_or_pods:
+            return culprit
+        from kschedx.diagnosis.history.reported import reported_culprit
+
+        return reported_culprit(self.obstacle_search)
 
     @property
     def should_suggest_priority(self) -> bool:

@@ -30,7 +30,6 @@ from kschedx.diagnosis.reported.placement import (
     kubelet_waits,
     terminating_victims,
 )
-from kschedx.model.api.node import Node
 from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.cluster.scheduling.device_claims import with_claims
 from kschedx.model.cluster.startup.start_progress import StartProgress
@@ -92,9 +91,10 @@ def replay_pod(  # noqa: PLR0913 - two are options
         )
 
     # If the nodes were not read, only a pod that the scheduler does not try can be explained.
-    knows_nodes = cluster.nodes or cluster.snapshot.was_read(Node)
+    knows_nodes = not cluster.lacks_nodes
     if not (knows_nodes or pod.terminating or scheduler.pre_enqueue_rejection(view, cluster)):
-        return Evidence(Attempt(view, scheduler.name), cluster, was_replayed=False)
+        untried = Attempt(view, scheduler.name)
+        return Evidence(untried, cluster, was_replayed=False, replay_pod=helpers.replay_other_pod)
 
     attempt = scheduler.attempt(view, cluster)
     # A batch scheduler, which cannot check single nodes, decides about all pods together. If it

@@ -60,6 +60,11 @@ class PutPartsBack(PodEdit, dict=True):
         ):
             return None
         parts = tuple(part for obstacle in obstacles for part in obstacle.blamed_template_parts)
+        return cls.of_parts(parts, change)
+
+    @classmethod
+    def of_parts(cls, parts: tuple[TemplatePart, ...], change: TemplateChange) -> Self | None:
+        """Return the edit that takes these parts back; None if its patch cannot be written."""
         for part in parts:
             lacks_fields = not change.has_all_fields and not part.is_read_by_scheduler
             may_be_secret = any(

@@ -36,6 +36,7 @@ from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
 from kschedx.model.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
+    from kschedx.diagnosis.evidence import Evidence
     from kschedx.diagnosis.investigation import Investigation
 
 _PLACEMENT_FIELDS: Final = {
@@ -120,17 +121,16 @@ def _put_back(
     """Return the edit against these obstacles, unless the pods need more than it would leave."""
     if not (obstacles and obstacles[0].blamed_template_parts):
         return None
-    evidence = investigation.evidence
     edit = PutPartsBack.of(obstacles, investigation.obstacle_search.change)
-    if edit is None:
-        return None
+    return None if edit is None or leaves_too_little(edit, investigation.evidence) else edit
+
+
+def leaves_too_little(edit: PutPartsBack, evidence: "Evidence") -> bool:
+    """Return whether the pods have needed more than a request that the edit puts back."""
     item = edit.change.workload
     earlier = edit.change.workload_without(edit.parts).template.spec
     cuts = cuts_back_to(item.template.spec, earlier, evidence.pod, evidence.snapshot)
-    is_too_low = any(
-        is_earlier_request_too_low(cut, evidence.pod, evidence.cluster) for cut in cuts
-    )
-    return None if is_too_low else edit
+    return any(is_earlier_request_too_low(cut, evidence.pod, evidence.cluster) for cut in cuts)
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:

@@ -15,15 +15,18 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trial import Proof
+from kschedx.advice.trial import Proof, Trial
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.diagnosis.situation import LACKS_A_NODE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.status.needs import RETRY_SECONDS
 from kschedx.model.cluster.workloads.ownership import rollable_owner
 from kschedx.model.cluster.workloads.revisions import is_in_unproven_rollout
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import not_simulated_row
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
@@ -60,13 +63,26 @@ def rollback_fix(
     """
     if undo.template == workload.template or not undo.template.spec.containers:
         return None  # the revisions differ only in fields that are not simulated
-    edits: Edits = (undo,)
-    if not workload.replaces_waiting_pods and pod.key in outcomes.cluster.snapshot.all(Pod):
-        edits = (undo, RecreatePods((pod.key,)))
+    edits = rollback_edits(undo, pod, workload, outcomes.cluster.snapshot)
+    if outcomes.cluster.lacks_nodes:
+        return untested_rollback(edits)
     fix = outcomes.simulate_fix(Fix(edits), pod)
     if fix.trial.proof is Proof.FAILS:
         return fix  # a rollback is the first thing that people try, so tell them that it fails
     return fix if fix.outcome and fix.solves_problem and not fix.outcome.left_pending else None
+
+
+def rollback_edits(undo: UndoRollout, pod: Pod, workload: Workload, snapshot: Snapshot) -> Edits:
+    """Return the rollback, and the deletion of `pod` if its controller would not replace it."""
+    if not workload.replaces_waiting_pods and pod.key in snapshot.all(Pod):
+        return undo, RecreatePods((pod.key,))
+    return (undo,)
+
+
+def untested_rollback(edits: Edits) -> Fix:
+    """Return a rollback as a fix that no simulation has tested."""
+    result = not_simulated_row("the pods have the previous template again")
+    return Fix(edits, trial=Trial(Proof.UNTESTED)).with_rows(result)
 
 
 def _rolls_back(candidate: Fix) -> bool:

@@ -137,6 +137,11 @@ class PodSearch(FixSearch):
     def _candidates(self, review: Review) -> Iterator[Fix]:
         search = self._remedy_search(review)
         candidates = search.solve()
+        culprit = self.investigation.culprit
+        if culprit and culprit.reported_parts:
+            from kschedx.advice.remedies.untested_way_back import with_untested_ways_back
+
+            candidates = with_untested_ways_back(candidates, self.investigation, self.evidence.pod)
         yield from (fix for fix in candidates if fix.reason_to_avoid)
         allowed = [fix for fix in candidates if not fix.reason_to_avoid]
         if self.priority_fix:

@@ -20,11 +20,11 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import cached_property, replace
+from kschedx.diagnosis.diagnoses.workloads.daemons import SelectsNoNode
 from kschedx.diagnosis.diagnoses.workloads.dead_nodes import HeldByDeadNode
 from kschedx.diagnosis.diagnoses.workloads.refusals import Refused
 from kschedx.diagnosis.diagnoses.workloads.states import (
     PodsNotReady,
-    SelectsNoNode,
     Suspended,
     subject_of,
 )
@@ -82,11 +82,23 @@ class WorkloadSearch(FixSearch):
         snapshot = self.investigation.evidence.snapshot
         manual = list(map(Fix.of_manual_step, Proposals(self.investigation).manual_steps))
         candidates = self._best_candidates(manual, review)
+        culprit = self.investigation.culprit
+        change = culprit and culprit.reported_parts and self.investigation.obstacle_search.change
+        if change:
+            return self._with_untested_ways_back(candidates, change.workload)
         if snapshot.unknown_fields and candidates != manual:
             # Fields that the snapshot lacks could defeat any simulated fix. So offer only the
             # manual steps, and ask the user to save the complete objects.
             return [*manual, Fix.of_manual_step(save_objects_step(snapshot))]
         return candidates
+
+    def _with_untested_ways_back(self, candidates: list[Fix], workload: Workload) -> list[Fix]:
+        from kschedx.advice.remedies.untested_way_back import with_untested_ways_back
+
+        pod = _new_pod_of(workload)
+        context = InCluster(scope_for(pod, self.investigation.evidence.cluster))
+        fixes = with_untested_ways_back(candidates, self.investigation, pod)
+        return [fix if fix in candidates else context.price_fix(fix) for fix in fixes]
 
     @cached_property
     def _plane(self) -> ControlPlane:

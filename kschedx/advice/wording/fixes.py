@@ -215,7 +215,7 @@ def _unsimulated_rows(fix: Fix, scope: FixScope) -> Iterator[Row]:
     elif fix.is_simulated and fix.trial.best_nodes:
         yield result_row("one pod fits a node")
         yield Row(Label.UNSURE, "whether all pods then start was not simulated")
-    elif not any(row.label is Label.RESULT and row.is_from_simulation for row in fix.notes):
+    elif not any(_states_result(row, fix) for row in fix.notes):
         yield not_simulated_row(fix.source_step.expected_result if fix.source_step else "")
     if fix.trial.evicted_pods:
         yield Row(
@@ -227,6 +227,11 @@ def _unsimulated_rows(fix: Fix, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.UNSURE, "that number is estimated from the requests of the waiting pods")
     if fix.source_step and fix.source_step.why_untested:
         yield Row(Label.UNSURE, fix.source_step.why_untested)
+
+
+def _states_result(row: Row, fix: Fix) -> bool:
+    """Return whether the row says what a simulation has shown, or what an untested fix is for."""
+    return row.label is Label.RESULT and (row.is_from_simulation or not fix.is_simulated)
 
 
 def _restart_rows(fix: Fix, restart: RestartPrice) -> Iterator[Row]:

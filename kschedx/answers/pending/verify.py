@@ -19,7 +19,6 @@ from kschedx.diagnosis.reported.agreement import (
     ReplayedResult,
     compare_with_recorded,
 )
-from kschedx.model.api.node import Node
 from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
@@ -59,7 +58,7 @@ class _Verifier:
         self._setup = setup
         self._scheduler = setup.scheduler
         self.cluster = setup.view_of(snapshot, self._scheduler)
-        self._nodes_not_read = not self.cluster.nodes and not snapshot.was_read(Node)
+        self._nodes_not_read = self.cluster.lacks_nodes
         self._on_progress = on_progress
         self._pending_counts: Counter[AgreementStatus] = Counter()
         self._disagreements: list[Disagreement] = []

@@ -11,7 +11,7 @@ explained.
 
 from collections.abc import Iterator, Sequence
 from itertools import islice, zip_longest
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_all
@@ -40,6 +40,9 @@ from kschedx.model.cluster.workloads.ownership import (
 from kschedx.model.cluster.workloads.workload_progress import active_pods, outdated_pod_keys
 from kschedx.rows.row import Label, Row
 
+if TYPE_CHECKING:
+    from kschedx.model.cluster.workloads.template_parts import TemplatePart
+
 MAX_CHANGES: Final = 3
 """A culprit has at most this many changes, whether undoing one is enough or all are needed."""
 _MAX_REPLAYS: Final = 12
@@ -60,6 +63,10 @@ class Culprit(Record):
 
     `suspects` then has the changes that brought the displacing pods.
     """
+    reported_parts: "tuple[TemplatePart, ...]" = ()
+    """The blamed parts of the template, if only the cluster's message shows that they are."""
+    untested_text: str = ""
+    """Words for its further changes that can keep pods from a node, which no message shows yet."""
 
     @property
     def _with_displacement(self) -> tuple[Suspect, ...]:
@@ -105,6 +112,10 @@ class Culprit(Record):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield the answer's "Changed" rows, and a row if the blamed pods outrank the pod."""
         yield from self._changed_rows()
+        if self.untested_text:
+            yield Row(
+                Label.CHANGED, f"it also {self.untested_text}, which may be the next obstacle"
+            )
         # The row on a preemption names the PriorityClass already. And a priority matters only if
         # the pod lacks resources.
         is_preemption = any(change.code is ChangeCode.PREEMPTED for change in self.changes)

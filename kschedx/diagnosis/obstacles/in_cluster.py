@@ -25,6 +25,7 @@ from kschedx.diagnosis.obstacles.trial import PodTrial
 from kschedx.diagnosis.situation import LACKS_A_NODE
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.job import Job
+from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.pod_creation import SecurityRefusal
 from kschedx.model.cluster.workloads.ownership import job_of_pod
@@ -46,7 +47,7 @@ class ObstacleSearch(Record, dict=True):
         """Return the diagnosed obstacle and those behind it; none if no pod is kept from a node."""
         evidence = self.evidence
         replay = evidence.replay_pod
-        working = self._period.last_working_revision if self._period else None
+        working = self.working_revision
         if evidence.subject is None:
             if evidence.situation not in LACKS_A_NODE or evidence.gets_new_node:
                 return ()
@@ -58,8 +59,8 @@ class ObstacleSearch(Record, dict=True):
         if self.change is None or replay is None:
             return ()
         # A question about a pod starts faster without these.
+        from kschedx.diagnosis.diagnoses.workloads.daemons import SelectsNoNode
         from kschedx.diagnosis.diagnoses.workloads.refusals import Refused
-        from kschedx.diagnosis.diagnoses.workloads.states import SelectsNoNode
 
         # Each pod of a DaemonSet replaces the one on its node.
         is_daemon = self.change.workload.one_per_node
@@ -96,8 +97,13 @@ class ObstacleSearch(Record, dict=True):
             return None
         return Period.of(self._workload, evidence.cluster) if shows_history(evidence) else None
 
+    @property
+    def working_revision(self) -> Revision | None:
+        """The workload's last revision that has worked; None if none is known."""
+        return self._period.last_working_revision if self._period else None
+
     @cached_property
-    def _own_change(self) -> RecentChange | None:
+    def own_change(self) -> RecentChange | None:
         """The change of the template since the workload last worked, without its description."""
         if self._workload is None or self._period is None:
             return None
@@ -108,7 +114,7 @@ class ObstacleSearch(Record, dict=True):
     def change(self) -> TemplateChange | None:
         """The workload, with its last working template if that differs; None without a workload."""
         workload = self._workload
-        revision = self._period.last_working_revision if self._period and self._own_change else None
+        revision = self.working_revision if self.own_change else None
         if workload is None or revision is None:
             return TemplateChange(workload) if workload else None
         snapshot = self.evidence.snapshot
@@ -134,7 +140,7 @@ class ObstacleSearch(Record, dict=True):
         return suspects
 
     def _changed_parts(self, found: Hindrance) -> Iterator[SuspectedChange]:
-        own = self._own_change
+        own = self.own_change
         if own is None or self.change is None:
             return
         for part in self.change.parts:

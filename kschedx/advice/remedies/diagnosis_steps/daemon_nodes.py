@@ -7,7 +7,7 @@ for, such as a device plugin. A step has the edits that make it, so that it can 
 from collections.abc import Iterator
 
 from kschedx.advice.edits.edit import NODE_OWNER, Edits, apply_all, apply_to_workload
-from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.own_spec import diff_of_edits
@@ -19,7 +19,8 @@ from kschedx.advice.remedies.reach_daemon_nodes import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, noun_and_names
-from kschedx.diagnosis.diagnoses.workloads.states import SelectsNoNode, subject_of
+from kschedx.diagnosis.diagnoses.workloads.daemons import SelectsNoNode
+from kschedx.diagnosis.diagnoses.workloads.states import subject_of
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.nodes.daemon_pods import DaemonNodeFilter
@@ -31,6 +32,10 @@ from kschedx.rows.row import Label, Row
 
 def selects_no_node_steps(diagnosis: SelectsNoNode, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield how a DaemonSet that excludes every node can get a pod on the closest one."""
+    if not diagnosis.node:
+        action = "Compare its selector and its tolerations with the nodes' labels and taints"
+        yield reading_step(action).with_check(checks.get("nodes", "-o", "yaml", look_for="both"))
+        return
     is_misspelt = diagnosis.is_finding(evidence)
     # A DaemonSet for another platform, such as Windows, should not run on these nodes.
     if diagnosis.label.endswith(("kubernetes.io/os", "kubernetes.io/arch")) and not is_misspelt:

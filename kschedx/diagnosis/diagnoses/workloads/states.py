@@ -24,20 +24,13 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Scalable, Workload, is_suspended
 from kschedx.model.cluster.admission.pod_creation import NotCreated
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of
-from kschedx.model.cluster.nodes.daemon_pods import (
-    describe_misspelled_selector,
-    nearest_node,
-    why_excluded,
-)
 from kschedx.model.cluster.nodes.held_nodes import held_nodes
-from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
 from kschedx.model.cluster.status.health import Fault, FaultKind, fault_of
 from kschedx.model.cluster.status.needs import Need, NeedKind
 from kschedx.model.cluster.workloads import workload_progress as progress
@@ -160,56 +153,6 @@ class Suspended(WorkloadDiagnosis):
         kind = subject_of(evidence).state.kind
         state = "paused" if self.field == "paused" else "suspended"
         return paused.message if paused else f"the {kind} is {state}"
-
-
-class SelectsNoNode(WorkloadDiagnosis):
-    """A DaemonSet wants no pods, because its selector or its tolerations exclude every node."""
-
-    code = "selects-no-node"
-    helps = "Label the nodes that should run it, or correct its selector or tolerations."
-
-    node: str
-    """The node that comes closest."""
-    label: str
-    """The first key of the nodeSelector that this node does not match; empty if there is none."""
-
-    @classmethod
-    def recognize(cls, evidence: Evidence) -> Self | None:
-        subject = subject_of(evidence)
-        if not isinstance(subject.item, DaemonSet) or subject.state.existing:
-            return None
-        nearest = nearest_node(subject.item, evidence.cluster)
-        if nearest is None:
-            return None
-        node, label = nearest
-        return cls(node, label)
-
-    def is_finding(self, evidence: Evidence) -> bool:
-        # A DaemonSet may well be meant for nodes that the cluster does not have now.
-        return bool(describe_misspelled_selector(subject_of(evidence).item, evidence.cluster))
-
-    def exclusion_and_remedy(self, evidence: Evidence) -> tuple[str, str]:
-        """Return why the DaemonSet excludes the closest node, and what would change that."""
-        item = subject_of(evidence).item
-        assert isinstance(item, DaemonSet)
-        return why_excluded(item, evidence.cluster.nodes[self.node]) or ("", "")
-
-    def reason(self, evidence: Evidence) -> str:
-        if RequiredNodeAffinity.of(evidence.pod).matches(evidence.cluster.nodes[self.node]):
-            return "it does not tolerate the taints of the nodes that it selects"
-        return "no node has the labels that it selects"
-
-    def rows(self, evidence: Evidence) -> Iterator[Row]:
-        exclusion, _ = self.exclusion_and_remedy(evidence)
-        yield Row(Label.FOUND, f"it {exclusion}")
-        if not self.is_finding(evidence):
-            yield Row(Label.UNSURE, "it may be meant for nodes that the cluster does not have now")
-
-    def needs(self, evidence: Evidence) -> Iterator[Need]:
-        is_absent = self.label not in evidence.cluster.nodes[self.node].labels
-        # An agent in the cluster may be meant to set the label.
-        if is_absent and is_set_by_a_product(self.label):
-            yield Need(NeedKind.LABEL, self.label, (self.node,), is_expected_on_nodes=False)
 
 
 class ControllerSilent(WorkloadDiagnosis):

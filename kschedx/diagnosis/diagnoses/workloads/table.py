@@ -9,6 +9,7 @@ from typing import Final
 
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.diagnoses.workloads import (
+    daemons,
     dead_nodes,
     denials,
     recovery,
@@ -35,7 +36,7 @@ WORKLOAD_DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     refusals.RefusalNotRead,
     refusals.CreationRefused,
     states.Suspended,
-    states.SelectsNoNode,
+    daemons.SelectsNoNode,
     states.ControllerSilent,
     refusals.RefusalEnded,
     states.JobsPileUp,

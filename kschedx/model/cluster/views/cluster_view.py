@@ -489,6 +489,11 @@ class ClusterView:
         waiting = {key: view for key, view in self.waiting.items() if key not in keys}
         return self._replace_nodes(nodes, waiting)
 
+    @property
+    def lacks_nodes(self) -> bool:
+        """Whether the nodes were not read, so that no pod can be scheduled in a simulation."""
+        return not self.nodes and not self.snapshot.was_read(Node)
+
     def with_objects(self, items: Iterable[Object]) -> ClusterView:
         """Return a cluster view with these objects added.
 

@@ -1,0 +1,72 @@
+"""Proposes to take back the last revision, if only the cluster's own message blames it.
+
+Without the nodes, no simulation can test that. The values are real all the same, since they are
+those of the last revision that ran, and the commands are those of a tested fix.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from kschedx.advice.edits.corrections import RestoreValue
+from kschedx.advice.edits.put_parts_back import PutPartsBack
+from kschedx.advice.edits.rollback import UndoRollout
+from kschedx.advice.fix import Fix
+from kschedx.advice.remedies.put_back import leaves_too_little
+from kschedx.advice.remedies.roll_back import rollback_edits, untested_rollback
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trial import Proof, Trial
+from kschedx.base.record import replace
+from kschedx.diagnosis.investigation import Investigation
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.cluster.workloads.revisions import previous_revision
+from kschedx.rows.row import Label, Row, not_simulated_row
+
+_STILL_USEFUL: Final = (RemedyKind.CREATE_MISSING, RemedyKind.STRATEGY)
+"""The kinds of untested advice that let the new revision run as it is."""
+
+
+def with_untested_ways_back(
+    candidates: Sequence[Fix], investigation: Investigation, pod: Pod
+) -> list[Fix]:
+    """Return the ways back, and those candidates that they do not replace.
+
+    They replace general advice, such as "Lower the pod's request", and any other rollback. `pod`
+    is the waiting pod, or the one that the workload would create.
+    """
+    ways_back = list(_ways_back(investigation, pod))
+    if not ways_back:
+        return list(candidates)
+    return [*ways_back, *(fix for fix in candidates if not _is_replaced(fix))]
+
+
+def _is_replaced(fix: Fix) -> bool:
+    if any(isinstance(edit, UndoRollout | RestoreValue) for edit in fix.all_edits):
+        return True
+    step = fix.manual_step
+    return step is not None and not step.asks_for_more_input and step.remedy not in _STILL_USEFUL
+
+
+def _ways_back(investigation: Investigation, pod: Pod) -> Iterator[Fix]:
+    """Yield the fix that puts the blamed fields back, and the rollback."""
+    culprit = investigation.culprit
+    search = investigation.obstacle_search
+    if culprit is None or search.change is None:
+        return
+    evidence = investigation.evidence
+    edit = PutPartsBack.of_parts(culprit.reported_parts, search.change)
+    if edit is not None and not leaves_too_little(edit, evidence):
+        fix = Fix((edit,), trial=Trial(Proof.UNTESTED), repairs_cause=True)
+        fix = fix.with_rows(not_simulated_row("the pods lose that change, and keep the rest"))
+        if culprit.untested_text:
+            doubt = Row(Label.UNSURE, "whether its other changes keep the pods from a node too")
+            # A rollback is then likelier to work, and so comes first.
+            fix = replace(fix.with_rows(doubt), repairs_cause=False)
+        yield fix
+
+    workload = search.change.workload
+    snapshot = evidence.snapshot
+    undo = UndoRollout.of(workload, snapshot) if isinstance(workload, Rollable) else None
+    if undo and previous_revision(workload, snapshot) is search.working_revision:
+        edits = rollback_edits(undo, pod, workload, snapshot)
+        yield replace(untested_rollback(edits), repairs_cause=True)
