@@ -30,7 +30,10 @@ from kschedx.diagnosis.reported.placement import (
     kubelet_waits,
     terminating_victims,
 )
+from kschedx.model.api.meta import ObjectMeta
+from kschedx.model.api.node import Node
 from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
+from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.scheduling.device_claims import with_claims
 from kschedx.model.cluster.startup.start_progress import StartProgress
 from kschedx.model.cluster.storage.attachments import (
@@ -38,6 +41,7 @@ from kschedx.model.cluster.storage.attachments import (
     attached_elsewhere,
     find_attachments,
 )
+from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
@@ -46,6 +50,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.scale_up import ReplayAutoscaler
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import FilterResult
+from kschedx.replay.engine.causes.claims import ClaimNotFound
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 
@@ -93,7 +98,7 @@ def replay_pod(  # noqa: PLR0913 - two are options
     # If the nodes were not read, only a pod that the scheduler does not try can be explained.
     knows_nodes = not cluster.lacks_nodes
     if not (knows_nodes or pod.terminating or scheduler.pre_enqueue_rejection(view, cluster)):
-        untried = Attempt(view, scheduler.name)
+        untried = _attempt_without_nodes(view, cluster, scheduler)
         return Evidence(untried, cluster, was_replayed=False, replay_pod=helpers.replay_other_pod)
 
     attempt = scheduler.attempt(view, cluster)
@@ -123,6 +128,21 @@ def replay_pod(  # noqa: PLR0913 - two are options
     if attempt.pre_enqueue_rejection is None or pod.terminating or not knows_nodes:
         return evidence
     return _with_result_if_tried(evidence, pod, scheduler, with_nodes=with_nodes)
+
+
+def _attempt_without_nodes(view: PodView, cluster: ClusterView, scheduler: Scheduler) -> Attempt:
+    """Return an attempt without a result, unless the namespace shows that a claim is missing."""
+    untried = Attempt(view, scheduler.name)
+    snapshot = cluster.snapshot
+    knows_claims = snapshot.was_read(PersistentVolumeClaim, view.namespace)
+    if snapshot.unknown_fields or not (knows_claims and named_claims(view.pod.spec)):
+        return untried
+    # The scheduler looks for the claims before it checks a node, but only if there is some node.
+    with_node = cluster.with_objects([Node(metadata=ObjectMeta("any"))])
+    rejection = scheduler.attempt(view, with_node, dry_runs=False).prefilter_rejection
+    if rejection and all(isinstance(cause, ClaimNotFound) for cause in rejection.causes):
+        return replace(untried, prefilter_rejection=rejection)
+    return untried
 
 
 def _with_result_if_tried(

@@ -48,25 +48,28 @@ def _is_replaced(fix: Fix) -> bool:
 
 
 def _ways_back(investigation: Investigation, pod: Pod) -> Iterator[Fix]:
-    """Yield the fix that puts the blamed fields back, and the rollback."""
+    """Yield the rollback, and the fix that puts only the blamed fields back."""
     culprit = investigation.culprit
     search = investigation.obstacle_search
     if culprit is None or search.change is None:
         return
-    evidence = investigation.evidence
-    edit = PutPartsBack.of_parts(culprit.reported_parts, search.change)
-    if edit is not None and not leaves_too_little(edit, evidence):
-        fix = Fix((edit,), trial=Trial(Proof.UNTESTED), repairs_cause=True)
-        fix = fix.with_rows(not_simulated_row("the pods lose that change, and keep the rest"))
-        if culprit.untested_text:
-            doubt = Row(Label.UNSURE, "whether its other changes keep the pods from a node too")
-            # A rollback is then likelier to work, and so comes first.
-            fix = replace(fix.with_rows(doubt), repairs_cause=False)
-        yield fix
-
-    workload = search.change.workload
-    snapshot = evidence.snapshot
+    change = search.change
+    snapshot = investigation.evidence.snapshot
+    workload = change.workload
     undo = UndoRollout.of(workload, snapshot) if isinstance(workload, Rollable) else None
     if undo and previous_revision(workload, snapshot) is search.working_revision:
         edits = rollback_edits(undo, pod, workload, snapshot)
         yield replace(untested_rollback(edits), repairs_cause=True)
+        if change.values_without(culprit.reported_parts) == change.before:
+            return  # the revision has changed nothing else
+
+    edit = PutPartsBack.of_parts(culprit.reported_parts, change)
+    if edit is None or leaves_too_little(edit, investigation.evidence):
+        return
+    # With further changes that may be in the way, a rollback is likelier to work, and comes first.
+    fix = Fix((edit,), trial=Trial(Proof.UNTESTED), repairs_cause=not culprit.untested_text)
+    if culprit.untested_text:
+        fix = fix.with_rows(Row(Label.UNSURE, "whether its other changes are in the way too"))
+    if edit.proviso:  # it gives up something that the new revision may need
+        fix = replace(fix, remedy_kind_override=RemedyKind.ROLLBACK)
+    yield fix.with_rows(not_simulated_row("the new revision goes on without that change"))

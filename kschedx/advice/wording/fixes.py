@@ -180,7 +180,8 @@ def _warning(fix: Fix, scope: FixScope) -> str:
 def _effect_rows(fix: Fix, scope: FixScope, restart: RestartPrice) -> Iterator[Row]:
     if fix.outcome is None:
         yield from _unsimulated_rows(fix, scope)
-        yield from _restart_rows(fix, restart)
+        if type(fix.edits[0]) is not UndoRollout:  # a rollback keeps the old pods
+            yield from _restart_rows(fix, restart)
     elif fix.outcome.drain is not None:
         yield from drain_rows(fix.outcome, fix.outcome.drain, scope)
         yield from _restart_rows(fix, restart)

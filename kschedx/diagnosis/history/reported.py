@@ -14,6 +14,8 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_all
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.diagnoses.scheduler.fits import may_lack_blocking_pods
+from kschedx.diagnosis.diagnoses.workloads.daemons import SelectsNoNode
+from kschedx.diagnosis.diagnoses.workloads.refusals import Refused, recorded_refusal
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.history.change import Suspect
 from kschedx.diagnosis.history.culprit import Culprit
@@ -23,10 +25,12 @@ from kschedx.diagnosis.reported.recorded import RecordedMessage, RecordedReason
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.pod_fields import RuleKind
 from kschedx.model.api.release import Release
+from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.admission.named_objects import names_by_refusal_code
-from kschedx.model.cluster.admission.pod_creation import NotCreated
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.reported_refusals import refusal_in
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.status.events import ReportedMessage
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.template_differences import (
@@ -128,11 +132,14 @@ def _describe_parts(parts: Sequence[TemplatePart], change: TemplateChange) -> st
 def _test_for(evidence: Evidence, diagnosis: Diagnosis) -> Callable[[_Difference], bool] | None:
     """Return the test of a part against the message; None without one, or if a replay can tell."""
     if evidence.subject is not None:
-        if diagnosis.code == "selects-no-node" and evidence.cluster.lacks_nodes:
+        if isinstance(diagnosis, SelectsNoNode) and evidence.cluster.lacks_nodes:
             return lambda difference: difference.closes_nodes
         causes = evidence.subject.state.not_created
-        refusal = next((cause for cause in causes if cause.code == diagnosis.code), None)
-        return (lambda difference: _causes_refusal(difference, refusal)) if refusal else None
+        is_replayed = any(isinstance(each, CreationRefusal) and each.is_certain for each in causes)
+        if is_replayed or not isinstance(diagnosis, Refused):
+            return None
+        report = recorded_refusal(evidence)
+        return (lambda difference: _causes_refusal(difference, report)) if report else None
 
     recorded = evidence.recorded_message
     fits_unread_pods = evidence.attempt.best_nodes and may_lack_blocking_pods(evidence)
@@ -151,7 +158,10 @@ def _causes_reason(
     if text.startswith("Insufficient "):
         return text.removeprefix("Insufficient ") in difference.raised_requests
     if claim := re.search(r'persistentvolumeclaim "(\S+)"', text):
-        return any(rule.key == claim[1] for rule in difference.gained(RuleKind.CLAIM))
+        key = f"{difference.change.workload.namespace}/{claim[1]}"
+        exists_now = key in difference.cluster.snapshot.all(PersistentVolumeClaim)
+        is_new = any(rule.key == claim[1] for rule in difference.gained(RuleKind.CLAIM))
+        return is_new and not exists_now
     for pattern, kind in _RULES_BY_REASON.items():
         if re.search(pattern, text):
             return bool(difference.gained(kind))
@@ -179,25 +189,26 @@ def _can_have_closed_own_nodes(
     return recorded.is_pinned or reason.nodes >= len(own_nodes)
 
 
-def _causes_refusal(difference: _Difference, refusal: NotCreated) -> bool:
+def _causes_refusal(difference: _Difference, report: ReportedMessage) -> bool:
     """Return whether a part has brought in the name or the setting that a controller reports."""
-    report = refusal.reported_message
-    if report is None:
-        return False
     snapshot = difference.cluster.snapshot
     now = difference.change.workload
     earlier = difference.change.workload_without([difference.part])
     if level := SecurityLevel.reported_in(report.text, Release()):
-        old, new = (traits_of(workload, snapshot) for workload in (earlier, now))
-        if old is None or new is None:
+        working = difference.change.workload_without(difference.change.parts)
+        at_first, old, new = (traits_of(each, snapshot) for each in (working, earlier, now))
+        if at_first is None or old is None or new is None:
             return False
+        if level.rules_violated_by(at_first):
+            return False  # the last revision would be refused too, so the level is what is new
         violated_before = level.rules_violated_by(old)
         return any(
             rule not in violated_before and rule.reason in report.text
             for rule in level.rules_violated_by(new)
         )
+    refusal = refusal_in(report)
     old_name, new_name = (
         names_by_refusal_code(workload.template.spec, workload, snapshot).get(refusal.code)
         for workload in (earlier, now)
     )
-    return bool(new_name) and old_name != new_name == refusal_in(report).object_name
+    return bool(new_name) and old_name != new_name == refusal.object_name

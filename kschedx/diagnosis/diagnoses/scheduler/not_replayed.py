@@ -171,7 +171,7 @@ class NodesNotRead(NotReplayed):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        if evidence.was_replayed:
+        if evidence.was_replayed or evidence.attempt.prefilter_rejection:
             return None
         reasons = _recorded_reasons(evidence.pod)
         holders = tuple(_port_holders(evidence)) if PORT_CONFLICT_REASON in reasons else ()
