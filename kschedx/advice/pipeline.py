@@ -103,7 +103,13 @@ def advise(search: FixSearch) -> Fixes:
         limit_hit=review.limit_hit,
         moves=review.move_outcome,
     )
-    return search.with_remarks(fixes)
+    fixes = search.with_remarks(fixes)
+    cluster = search.problem.cluster
+    if cluster is None or not cluster.snapshot.lacks_rest_of_cluster:
+        return fixes
+    from kschedx.advice.rights import with_who_may_run
+
+    return with_who_may_run(fixes, cluster.snapshot)
 
 
 def _may_evict(fix: Fix) -> bool:

@@ -44,7 +44,9 @@ def _is_replaced(fix: Fix) -> bool:
     if any(isinstance(edit, UndoRollout | RestoreValue) for edit in fix.all_edits):
         return True
     step = fix.manual_step
-    return step is not None and not step.asks_for_more_input and step.remedy not in _STILL_USEFUL
+    if step is None or step.asks_for_more_input:
+        return False
+    return step.remedy not in _STILL_USEFUL or step.command.has_placeholder
 
 
 def _ways_back(investigation: Investigation, pod: Pod) -> Iterator[Fix]:

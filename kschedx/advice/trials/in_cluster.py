@@ -1,5 +1,7 @@
 """The context of the fixes that are made in the cluster as it is, as for `kschedx why`."""
 
+from typing import Final
+
 from kschedx.advice.deliver import deliver
 from kschedx.advice.edits.edit import FixScope
 from kschedx.advice.fix import Fix, FixContext, Relation
@@ -9,6 +11,9 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording.fixes import describe_fix
 from kschedx.base.record import replace
 from kschedx.rows.outcomes import Dip
+from kschedx.rows.row import assumption_row
+
+_ASSUMES_ROOM: Final = assumption_row("the pods of other namespaces leave room for its pods")
 
 
 class InCluster(FixContext):
@@ -38,6 +43,8 @@ class InCluster(FixContext):
         return self.outcomes.repeat(fix.edits, self.scope.pod) if self.outcomes else None
 
     def describe(self, fix: Fix) -> Fix:
+        if fix.outcome and self.scope.cluster.snapshot.lacks_rest_of_cluster:
+            fix = fix.with_rows(_ASSUMES_ROOM)
         return describe_fix(fix, self.scope)
 
     def price_fix(self, fix: Fix) -> Fix:

@@ -163,8 +163,18 @@ class InvestigatedSubject(Record):
             return self.manual_fixes
         from kschedx.advice.searches.workload import WorkloadSearch
 
-        make_control_plane = partial(control_plane_of, replays.setup, replays.snapshot)
-        return advise(WorkloadSearch(self.investigation, make_control_plane))
+        investigation = self.investigation
+        snapshot = replays.snapshot
+        if investigation.evidence.cluster.lacks_nodes and self.state.has_certain_refusal:
+            # Only a whole rollout shows how much quota it needs, so give it nodes to run on.
+            from kschedx.answers.question.assumed_nodes import with_assumed_nodes
+
+            snapshot = with_assumed_nodes(snapshot)
+            cluster = investigation.evidence.cluster.updated_to(snapshot)
+            evidence = replace(investigation.evidence, cluster=cluster)
+            investigation = replace(investigation, evidence=evidence)
+        make_control_plane = partial(control_plane_of, replays.setup, snapshot)
+        return advise(WorkloadSearch(investigation, make_control_plane))
 
     def explanation(self, fixes: Fixes | None = None) -> ExplainedWorkload:
         """Build the report's entry, with the result of `search_fixes` or else the manual fixes."""

@@ -27,7 +27,6 @@ from kschedx.model.api.pod_fields import RuleKind
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.admission.named_objects import names_by_refusal_code
-from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.reported_refusals import refusal_in
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.status.events import ReportedMessage
@@ -134,9 +133,7 @@ def _test_for(evidence: Evidence, diagnosis: Diagnosis) -> Callable[[_Difference
     if evidence.subject is not None:
         if isinstance(diagnosis, SelectsNoNode) and evidence.cluster.lacks_nodes:
             return lambda difference: difference.closes_nodes
-        causes = evidence.subject.state.not_created
-        is_replayed = any(isinstance(each, CreationRefusal) and each.is_certain for each in causes)
-        if is_replayed or not isinstance(diagnosis, Refused):
+        if evidence.subject.state.has_certain_refusal or not isinstance(diagnosis, Refused):
             return None
         report = recorded_refusal(evidence)
         return (lambda difference: _causes_refusal(difference, report)) if report else None

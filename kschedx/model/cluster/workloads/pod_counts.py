@@ -106,6 +106,11 @@ class WorkloadState(Record):
         )
 
     @property
+    def has_certain_refusal(self) -> bool:
+        """Whether kschedx has worked out a refusal of the pods, and not just read a report."""
+        return any(isinstance(c, CreationRefusal) and c.is_certain for c in self.not_created)
+
+    @property
     def main_cause(self) -> NotCreated | None:
         """The main reason why pods are not created, or None if no reason is known.
 

@@ -162,7 +162,9 @@ def _step_for_reason(
         step = step.with_check(checks.warnings("", "those of the nodes and of an autoscaler"))
     if taint_key := match.groupdict().get("taint"):
         step = replace(step, diff=toleration_diff(evidence, taint_key))
-    elif not usual.only_reads and evidence.attempt.pod.spec_requests.get(resource):
+    elif not (
+        usual.only_reads or evidence.snapshot.lacks_rest_of_cluster
+    ) and evidence.attempt.pod.spec_requests.get(resource):
         step = with_lower_requests(step, {resource: None}, evidence)  # how much fits is unknown
     return (
         step if usual.only_reads else replace(step, expected_result="the pod may then get a node")

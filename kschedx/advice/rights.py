@@ -1,0 +1,85 @@
+"""Says who can run a fix's commands, for a user who may read only their own namespace.
+
+Such a user has the role `edit` or `admin` there, at most. Neither may touch a node, a class or
+another namespace, nor change a ResourceQuota, a LimitRange or the Namespace itself. A fix with such
+a command stays, since it may be the best one, and its Ask row names who has the right.
+"""
+
+import re
+from collections.abc import Collection, Iterable, Iterator
+from itertools import pairwise
+from typing import Final
+
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
+from kschedx.base.record import replace
+from kschedx.model.cluster.wording.command_line import Call, CommandLine
+from kschedx.model.snapshot.kinds import find_kind
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
+
+_ADMINISTRATOR: Final = "an administrator of the cluster"
+_FOR_CHECK: Final = Row(Label.ASK, f"{_ADMINISTRATOR}, to run the check")
+_NODE_PROGRAMS: Final = ("ssh", "journalctl", "crictl", "systemctl")
+_NODE_VERBS: Final = ("cordon", "uncordon", "drain", "taint")
+_READING_VERBS: Final = ("get", "describe", "top", "logs", "events")
+_READ_ONLY_KINDS: Final = ("resourcequota", "quota", "limitrange")
+"""The kinds in a namespace that its roles may read, but not write."""
+_UNMODELLED_CLUSTER_KINDS: Final = ("clusterrole", "crd", "apiservice", "customresourcedefinition")
+"""The beginnings of the names of kinds outside any namespace that kschedx does not read."""
+
+
+def with_who_may_run(fixes: Fixes, snapshot: Snapshot) -> Fixes:
+    """Add an Ask row wherever a command needs more than the rights in the snapshot's namespaces."""
+    namespaces = {item.namespace for items in snapshot.objects.values() for item in items.values()}
+    checks = (line for row in fixes.check for line in row.lines if isinstance(line, CommandLine))
+    ask = (_FOR_CHECK,) if _need_more_rights(checks, namespaces) else ()
+    items = tuple(_with_ask_row(fix, namespaces) for fix in fixes.items)
+    return replace(fixes, items=items, check=(*ask, *fixes.check))
+
+
+def _with_ask_row(fix: Fix, namespaces: Collection[str]) -> Fix:
+    if any(row.label is Label.ASK and not row.is_detail for row in fix.rows):
+        return fix
+    if _need_more_rights(fix.commands, namespaces):
+        return fix.with_rows(Row(Label.ASK, _ADMINISTRATOR))
+    if _need_more_rights(fix.confirm_commands, namespaces):
+        return fix.with_rows(_FOR_CHECK)
+    return fix
+
+
+def _need_more_rights(commands: Iterable[CommandLine], namespaces: Collection[str]) -> bool:
+    calls = (call for command in commands for call in command.calls)
+    return any(needs_more_rights(call, namespaces) for call in calls)
+
+
+def needs_more_rights(call: Call, namespaces: Collection[str]) -> bool:
+    """Return whether the role `admin` in these namespaces is not enough for a call."""
+    arguments = call.arguments
+    if call.program == "printf":  # it passes a manifest to kubectl
+        kinds = re.findall(r'"kind":"(\w+)"', " ".join(arguments))
+        return any(_is_closed(kind, writes=True) for kind in kinds)
+    if call.program != "kubectl" or not arguments:
+        return call.program in _NODE_PROGRAMS
+    verb = arguments[0]
+    if verb in _NODE_VERBS or {"-A", "--all-namespaces", "--raw"}.intersection(arguments):
+        return True
+    if any(option == "-n" and name not in namespaces for option, name in pairwise(arguments)):
+        return True
+    writes = verb not in _READING_VERBS
+    return any(_is_closed(kind, writes=writes) for kind in _named_kinds(arguments))
+
+
+def _named_kinds(arguments: tuple[str, ...]) -> Iterator[str]:
+    """Yield the kinds in a call of kubectl such as `get nodes,pods` or `patch node/n1`."""
+    verb, *targets = arguments
+    if targets and verb != "logs":  # `logs` takes the name of a pod
+        yield from targets[0].partition("/")[0].split(",")
+
+
+def _is_closed(kind_name: str, *, writes: bool) -> bool:
+    name = kind_name.lower()
+    if name.startswith(_UNMODELLED_CLUSTER_KINDS) or (writes and name.startswith(_READ_ONLY_KINDS)):
+        return True
+    kind = find_kind(name)
+    return kind is not None and not kind.namespaced
