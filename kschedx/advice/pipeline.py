@@ -20,6 +20,8 @@ from kschedx.advice.rules import FIX_RULES
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, cached_property, replace
+from kschedx.model.api.node import Node
+from kschedx.model.snapshot.snapshot import Snapshot
 
 
 class FixSearch(Record, dict=True):
@@ -105,11 +107,15 @@ def advise(search: FixSearch) -> Fixes:
     )
     fixes = search.with_remarks(fixes)
     cluster = search.problem.cluster
-    if cluster is None or not cluster.snapshot.lacks_rest_of_cluster:
+    if cluster is None or not _has_limited_rights(cluster.snapshot):
         return fixes
     from kschedx.advice.rights import with_who_may_run
 
     return with_who_may_run(fixes, cluster.snapshot)
+
+
+def _has_limited_rights(snapshot: Snapshot) -> bool:
+    return snapshot.lacks_rest_of_cluster or Node.kind_name in snapshot.unreadable_kinds
 
 
 def _may_evict(fix: Fix) -> bool:

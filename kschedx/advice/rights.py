@@ -19,7 +19,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
 _ADMINISTRATOR: Final = "an administrator of the cluster"
-_FOR_CHECK: Final = Row(Label.ASK, f"{_ADMINISTRATOR}, to run the check")
+_FOR_CHECK: Final = Row(Label.ASK, f"{_ADMINISTRATOR}, who may run the check")
 _NODE_PROGRAMS: Final = ("ssh", "journalctl", "crictl", "systemctl")
 _NODE_VERBS: Final = ("cordon", "uncordon", "drain", "taint")
 _READING_VERBS: Final = ("get", "describe", "top", "logs", "events")

@@ -13,7 +13,9 @@ from kschedx.base.record import replace
 from kschedx.rows.outcomes import Dip
 from kschedx.rows.row import assumption_row
 
-_ASSUMES_ROOM: Final = assumption_row("the pods of other namespaces leave room for its pods")
+_ASSUMES_ROOM: Final = replace(
+    assumption_row("the nodes have room for its pods"), is_said_once=True
+)
 
 
 class InCluster(FixContext):

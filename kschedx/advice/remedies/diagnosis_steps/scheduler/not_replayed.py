@@ -82,21 +82,10 @@ def _untested_steps(diagnosis: NotReplayed, evidence: Evidence) -> list[ManualSt
 
 def nodes_not_read_steps(diagnosis: NodesNotRead, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the untested advice, and how to add the nodes to the input if the user may do so."""
-    steps = _untested_steps(diagnosis, evidence)
+    yield from _untested_steps(diagnosis, evidence)
     if not diagnosis.forbidden:
-        yield from steps
-        yield save_objects_step(
-            evidence.snapshot, needed_resources(evidence.pod, evidence.snapshot)
-        )
-        return
-
-    # The user may not list nodes, so offer only commands that stay within a namespace. A note of
-    # the report names the missing rights.
-    look_for = "the nodes that take your pods, and pods that can go"
-    list_pods = checks.get("pods", "-n", evidence.pod.namespace, "-o", "wide", look_for=look_for)
-    for step in steps:
-        is_namespaced = "-n" in step.confirm_command.arguments
-        yield step if is_namespaced else step.with_check(list_pods)
+        resources = needed_resources(evidence.pod, evidence.snapshot)
+        yield save_objects_step(evidence.snapshot, resources)
 
 
 def fields_not_read_steps(diagnosis: FieldsNotRead, evidence: Evidence) -> Iterator[ManualStep]:
