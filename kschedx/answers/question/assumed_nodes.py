@@ -13,6 +13,7 @@ from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import Overhead, RuntimeClass
+from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.cluster.nodes.assumed_nodes import LabelChoices, make_nodes, pools_selected_by
 from kschedx.model.cluster.nodes.daemon_pods import target_node_of
 from kschedx.model.cluster.scheduling.placement import HOSTNAME
@@ -25,7 +26,9 @@ def with_assumed_nodes(snapshot: Snapshot) -> Snapshot:
     if snapshot.all(Node) or snapshot.was_read(Node) or not _shows_namespace(snapshot):
         return snapshot
     pods = list(snapshot.all(Pod).values())
-    nodes = make_nodes(pods, list(_pools_of(pods)), count=1)
+    pools = list(_pools_of(pods))
+    pools += _nodes_without_pods(snapshot, len({pool[HOSTNAME] for pool in pools}))
+    nodes = make_nodes(pods, pools, count=1)
     completed = snapshot.with_objects((*nodes, *_runtime_classes_of(pods, snapshot)))
     return replace(completed, assumed_pool_size=1, is_from_api_server=snapshot.is_from_api_server)
 
@@ -47,6 +50,12 @@ def _pools_of(pods: Sequence[Pod]) -> Iterator[LabelChoices]:
         node_name = target_node_of(pod)
         if node_name:
             yield {**pool, HOSTNAME: (node_name,)}
+
+
+def _nodes_without_pods(snapshot: Snapshot, named_count: int) -> list[LabelChoices]:
+    """Return a pool for each further node that a DaemonSet counts. A quota must allow its pod."""
+    wanted = max((item.desired_pods for item in snapshot.all(DaemonSet).values()), default=0)
+    return [{HOSTNAME: (f"assumed-{index}",)} for index in range(named_count, wanted)]
 
 
 def _runtime_classes_of(pods: Iterable[Pod], snapshot: Snapshot) -> Iterator[Object]:

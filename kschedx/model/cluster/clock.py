@@ -19,6 +19,7 @@ from kschedx.model.api.event import Event
 from kschedx.model.api.lease import Lease
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.revision import ControllerRevision
 from kschedx.model.snapshot.snapshot import Snapshot
 
 Seconds = Fraction | int
@@ -205,7 +206,13 @@ def calendar_at_latest_time(snapshot: Snapshot) -> Calendar:
     event_times = (event.last_seen_at for event in snapshot.all(Event).values())
     renewals = (lease.spec.renew_time for lease in snapshot.all(Lease).values())
     times = (_latest_pod_timestamp(snapshot.all(Pod)), *heartbeats, *event_times, *renewals)
-    latest = max(filter(None, times), default=_FALLBACK_START)
+    # The dump of a namespace may have none of these, if its only DaemonSet has lost all pods.
+    created = (
+        item.metadata.creation_timestamp for item in snapshot.all(ControllerRevision).values()
+    )
+    latest = max(filter(None, times), default="") or max(
+        filter(None, created), default=_FALLBACK_START
+    )
     return replace(Calendar.of(replace(snapshot, taken_at=latest)), has_known_start=False)
 
 

@@ -34,7 +34,8 @@ def selects_no_node_steps(diagnosis: SelectsNoNode, evidence: Evidence) -> Itera
     """Yield how a DaemonSet that excludes every node can get a pod on the closest one."""
     if not diagnosis.node:
         action = "Compare its selector and its tolerations with the nodes' labels and taints"
-        yield reading_step(action).with_check(checks.get("nodes", "-o", "yaml", look_for="both"))
+        check = checks.get("nodes", "-o", "yaml", look_for="the labels and the taints")
+        yield reading_step(action).with_check(check)
         return
     is_misspelt = diagnosis.is_finding(evidence)
     # A DaemonSet for another platform, such as Windows, should not run on these nodes.

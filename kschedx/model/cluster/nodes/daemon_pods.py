@@ -108,8 +108,8 @@ def _is_included(daemon_nodes: DaemonNodeFilter, node: NodeView) -> tuple[bool]:
 def nodes_of_daemon_set(daemon_set: Workload, cluster: ClusterView) -> AbstractSet[str]:
     """Return the names of the nodes that should run a pod of the DaemonSet.
 
-    If the nodes were not read, those are the nodes of its pods, whatever it selects. A DaemonSet
-    without pods is taken to get one.
+    If the nodes were not read, those are the nodes of its pods, whatever it selects, and others
+    for the pods that it lacks by its status. A new DaemonSet is taken to get one pod.
     """
     snapshot = cluster.snapshot
     if not snapshot.has_unread_nodes:
@@ -117,7 +117,9 @@ def nodes_of_daemon_set(daemon_set: Workload, cluster: ClusterView) -> AbstractS
     pods = (snapshot.before_changes or snapshot).in_namespace(Pod, daemon_set.namespace).values()
     key = f"{daemon_set.namespace}/{daemon_set.name}"
     names = {target_node_of(pod) for pod in pods if _daemon_set_key(pod) == key}
-    return (names & cluster.nodes.keys()) or {min(cluster.nodes)}
+    names &= cluster.nodes.keys()
+    lacking = max(daemon_set.desired_pods, 1) - len(names)
+    return names.union(sorted(cluster.nodes.keys() - names)[: max(lacking, 0)])
 
 
 def why_excluded(daemon_set: Workload, node: NodeView) -> tuple[str, str] | None:
