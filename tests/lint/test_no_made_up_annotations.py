@@ -20,7 +20,6 @@ NO_ANNOTATIONS = {
     "kschedx.io/move": "a label that a fix puts on a pod",
     "kschedx.io/what-if": "a scheduling gate",
     "kschedx.io/for-leader": "a field of LeaderWorkerSet",
-    "kschedx.io/touched": "only a part of what the hash of a restarted template is computed from",
 }
 
 

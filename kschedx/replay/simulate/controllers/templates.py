@@ -8,17 +8,14 @@ Differences: hashes and generated names differ from upstream's.
 """
 
 from collections.abc import Mapping
-from typing import Final
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
 from kschedx.model.api.change import as_revision, fingerprint
-from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference, with_facts
+from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.pod import Pod, PodStatus, PodTemplate
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.kinds import BY_TYPE
-
-_HASHED_RESTART: Final = "kschedx.io/touched"
 
 
 @cached_for_last
@@ -27,13 +24,7 @@ def template_hash(template: PodTemplate) -> str:
 
     The result is cached, because controllers ask for it at every sync.
     """
-    template = as_revision(template)
-    # Reports show the hash in the names of simulated pods, so a restart keeps its hashed form.
-    if restart := template.metadata.facts.restart:
-        annotations = {**template.metadata.annotations, _HASHED_RESTART: restart}
-        template = replace(template, metadata=replace(template.metadata, annotations=annotations))
-        template = with_facts(template, restart="")
-    return fingerprint(template)
+    return fingerprint(as_revision(template))
 
 
 def pod_suffix(serial: int) -> str:
