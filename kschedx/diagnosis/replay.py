@@ -96,7 +96,9 @@ def replay_pod(  # noqa: PLR0913 - two are options
         )
 
     # If the nodes were not read, only a pod that the scheduler does not try can be explained.
-    knows_nodes = not cluster.lacks_nodes
+    # Assumed nodes serve for the new pods of a change, but cannot explain a real failure.
+    may_assume_nodes = cluster.snapshot.has_unread_nodes and not pod.was_found_unschedulable
+    knows_nodes = may_assume_nodes or not cluster.lacks_nodes
     if not (knows_nodes or pod.terminating or scheduler.pre_enqueue_rejection(view, cluster)):
         untried = _attempt_without_nodes(view, cluster, scheduler)
         return Evidence(untried, cluster, was_replayed=False, replay_pod=helpers.replay_other_pod)

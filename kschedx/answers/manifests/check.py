@@ -134,7 +134,8 @@ def check_cluster(  # noqa: PLR0913
     apply = CheckedApply(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
-        node_count=len(snapshot.all(Node)),
+        node_count=0 if snapshot.has_unread_nodes else len(snapshot.all(Node)),
+        nodes_unread=snapshot.has_unread_nodes,
         cluster_assumed=is_cluster_assumed,
         compared_to_base=change.base is not None,
         outcome=worst_outcome(map(outcome_of, new)),

@@ -29,6 +29,7 @@ class CheckedApply(Record):
     scheduler: str
     version_assumed: bool
     node_count: int
+    nodes_unread: bool
     cluster_assumed: bool
     compared_to_base: bool
     outcome: CheckOutcome
@@ -123,6 +124,7 @@ def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
         version_assumed=apply.version_assumed,
         cut_short=result.cut_short,
         node_count=apply.node_count,
+        nodes_unread=apply.nodes_unread,
         cluster_assumed=apply.cluster_assumed,
         checked=apply.checked,
         findings=tuple(map(with_verdict_of_warning, result.findings)),

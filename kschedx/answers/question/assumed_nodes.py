@@ -17,7 +17,6 @@ from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.cluster.nodes.assumed_nodes import LabelChoices, make_nodes, pools_selected_by
 from kschedx.model.cluster.nodes.daemon_pods import target_node_of
 from kschedx.model.cluster.scheduling.placement import HOSTNAME
-from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -37,10 +36,9 @@ def _shows_namespace(snapshot: Snapshot) -> bool:
     """Return whether the snapshot has the pods of a namespace, and not just some manifests."""
     if snapshot.was_read(Pod) or snapshot.only_namespace is not None:
         return True
-    # The dump of a namespace without workloads has no pods, but objects such as its quota.
+    # The dump of a namespace without pods has other stored objects, such as its quota.
     items = [item for by_key in snapshot.objects.values() for item in by_key.values()]
-    has_workloads = any(snapshot.all(kind) for kind in WORKLOADS)
-    return bool(items) and not has_workloads and all(item.metadata.uid for item in items)
+    return bool(items) and all(item.metadata.uid for item in items)
 
 
 def _pools_of(pods: Sequence[Pod]) -> Iterator[LabelChoices]:

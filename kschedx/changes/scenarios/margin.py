@@ -36,6 +36,8 @@ def remaining_room_rows(world: World, live: LivePod) -> Iterator[Row]:
     cluster = world.cluster
     if Ability.FILTER_NODE not in scheduler.abilities or not scheduler.serves(live.view):
         return
+    if world.snapshot.lacks_rest_of_cluster:
+        return  # the free room is not known
     if is_one_per_node(live.pod):
         yield from _room_beside_daemons(world, live)
         return

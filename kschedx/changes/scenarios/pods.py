@@ -70,7 +70,7 @@ def describe_unready_pod(live: LivePod, world: World) -> str:
     The caller puts the pod's name in front, to get "web-0 is on n1, but does not start".
     """
     status = live.pod.status
-    on_node = f"is on {live.node}"
+    on_node = f"is on {world.shown_node(live.node)}"
     if world.is_node_dead(live.node):
         return f"is not Ready, and {world.initial.why_node_is_dead(live.node)}"
     if not world.initial.has_pod(live) and (obstacle := world.cannot_start.get(live.uid)):

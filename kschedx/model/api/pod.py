@@ -542,6 +542,12 @@ class Pod(Object, frozen=True, kw_only=True):
             status=PodStatus(phase="Pending"),
         )
 
+    @property
+    def was_found_unschedulable(self) -> bool:
+        """Whether the real scheduler has tried the pod in vain. It never has a simulated pod."""
+        condition = self.condition("PodScheduled")
+        return condition is not None and condition.reason == "Unschedulable"
+
     def condition(self, kind: str) -> PodCondition | None:
         """Return the condition of type `kind`; None if the pod has none.
 

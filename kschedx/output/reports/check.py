@@ -255,6 +255,8 @@ class CheckReport(Report, kw_only=True):
     strictness: Hidden[Strictness] = Strictness()
     """The settings that decide which findings make the check fail, such as --fail-on."""
     assumptions: Hidden[tuple[Assumption, ...]] = ()
+    nodes_unread: Hidden[bool] = False
+    """Whether the nodes of a real cluster were not read, so that `node_count` is 0."""
     cluster_assumed: bool = False
     """Whether no cluster was read (--no-cluster). The first of the notes says what was assumed."""
     accepted: int = 0
@@ -433,6 +435,8 @@ class CheckReport(Report, kw_only=True):
         finding_counts = self._finding_counts_text
         node_noun = "assumed node" if self.cluster_assumed else "node"
         against_nodes = f"checked against {format_count(self.node_count, node_noun)}"
+        if self.nodes_unread:
+            against_nodes = "checked without the nodes"
         unchecked_objects = format_count(self._unchecked_count, "object")
 
         if finding_counts or not self.not_checked:

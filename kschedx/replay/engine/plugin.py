@@ -124,6 +124,14 @@ class FilterPlugin(Plugin):
         """Compute the data that `filter` needs for this pod and that is the same for all nodes."""
         return Prepared()
 
+    def prepare_for_unread_nodes(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        """Return what `prepare` decides whatever the nodes are like; by default, nothing.
+
+        If the real nodes were not read, nobody knows their labels, sizes and number. A rule about
+        them then counts as met, because the real cluster may well meet it.
+        """
+        return SKIP
+
     def filter(self, state: Any, node: NodeView) -> Iterable[Cause]:
         """Yield the reasons why the pod does not fit the node; yield nothing if it fits.
 

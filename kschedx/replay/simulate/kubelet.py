@@ -14,12 +14,18 @@ from typing import Final
 from kschedx.model.api.node import NO_EXECUTE
 from kschedx.model.api.pod import FAILED, SUCCEEDED
 from kschedx.model.api.quantity import format_amounts
+from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.cluster.scheduling.host_ports import ports_overlap
-from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.scheduling.placement import (
+    HOSTNAME,
+    RequiredNodeAffinity,
+    untolerated_taints,
+)
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.status.needs import Need, NeedKind
+from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.views.node_view import NodeView
-from kschedx.replay.engine.causes.simulation import CannotStart, KubeletRejects
+from kschedx.replay.engine.causes.simulation import CannotStart, KubeletRejects, Unknown
 from kschedx.replay.simulate.actors import ActorFailure
 from kschedx.replay.simulate.controllers.persistent_volumes import provisioners_of
 from kschedx.replay.simulate.events import ARRIVES, ATTACHED, GONE, STARTED, STOPPED
@@ -66,6 +72,8 @@ def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
 
 def admit(world: World, live: LivePod) -> None:
     """Run kubelet admission for a pod that was just bound, and start or reject the pod."""
+    if world.snapshot.lacks_rest_of_cluster and (claim := _contested_claim(world, live)):
+        world.not_checked[live.key] = Unknown.CLAIM_FOR_ONE_NODE.of(claim)
     if world.snapshot.has_unread_nodes:  # the real node is one that admits the pod
         start(world, live)
         return
@@ -74,6 +82,39 @@ def admit(world: World, live: LivePod) -> None:
         _reject(world, live, *failure)
     else:
         start(world, live)
+
+
+def _contested_claim(world: World, live: LivePod) -> str:
+    """Return a ReadWriteOnce claim of the pod that another pod uses too; "" if there is none.
+
+    Only the unread volume shows whether the pod would have to wait for it on another node.
+    """
+    snapshot = world.snapshot
+    if snapshot.was_read(PersistentVolume) and not snapshot.has_unread_nodes:
+        return ""
+    spec = live.pod.spec
+    affinity = spec.affinity and spec.affinity.pod_affinity
+    if HOSTNAME in spec.node_selector or (affinity and affinity.required):
+        return ""  # the pods are meant to share a node
+    namespace = live.pod.namespace
+    for name in named_claims(spec):
+        claim = snapshot.get(PersistentVolumeClaim, f"{namespace}/{name}")
+        if claim is None or set(claim.spec.access_modes) != {"ReadWriteOnce"}:
+            continue
+        others = (other for other in world.store.pods.values() if other.key != live.key)
+        users = [
+            other
+            for other in others
+            if other.active
+            and other.node
+            and other.pod.namespace == namespace
+            and name in named_claims(other.pod.spec)
+        ]
+        # Ready pods on two real nodes prove that the volume allows that.
+        real_nodes = {user.node for user in users if user.ready and world.initial.has_pod(user)}
+        if users and len(real_nodes) <= 1:
+            return name
+    return ""
 
 
 def _reject(world: World, live: LivePod, reason: str, sentence: str) -> None:

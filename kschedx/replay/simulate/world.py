@@ -156,6 +156,10 @@ class World(WorldState):
         is_quiet = self.event_queue.has_only_client_events
         return is_quiet and self.queue.next_event_at(self.pods_changed_at) is None
 
+    def shown_node(self, name: str) -> str:
+        """Return a node's name for a sentence about a pod: "its node" if the nodes are unread."""
+        return "its node" if name and self.snapshot.has_unread_nodes else name
+
     # Pods
 
     def enqueue(self, live: LivePod) -> None:
@@ -281,6 +285,12 @@ class World(WorldState):
         )
         self.store.pods.remove(key)
         self.queue.remove(key)
+        if (
+            not live.node
+            and live.pod.was_found_unschedulable
+            and self.snapshot.lacks_rest_of_cluster
+        ):
+            self.not_checked.pop(key, None)  # it no longer matters whether this pod would fit
         self._detach(live)
         self.cache.set_snapshot(without_claims_of_pod(live.pod, self.snapshot, self.store))
         self._free_devices(live.pod)

@@ -129,6 +129,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         # whole test.
         if not options.max_explained_losses or budget.grows_back:
             continue
+        if change.before.lacks_rest_of_cluster:  # a drain needs all nodes and pods
+            continue
         origin = next(_blocked_nodes(budget, drains_after), None)
         if origin and not (old and drains_before.blocked(old, old_pod_count)):
             origins.append(origin)

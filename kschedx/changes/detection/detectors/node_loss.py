@@ -13,6 +13,7 @@ from kschedx.changes.detection.pod_counts import format_part_of_total
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
+from kschedx.model.cluster.status.missing_facts import require_whole_cluster
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.change import Change, Settle
 from kschedx.replay.simulate.effect_reader import active_pods_of
@@ -35,6 +36,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each workload that cannot lose a node. The risk names the worst node."""
     if not change.options.tests_node_loss:
         return
+    require_whole_cluster(change.before)
     target_by_pod = {
         live.key: target for target in change.targets for live in target.pods_in(change.world)
     }

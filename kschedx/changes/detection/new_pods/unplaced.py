@@ -92,6 +92,8 @@ def _pods_with_node_name(new_pods: NewPods) -> Iterator[RiskOrigin]:
     Either the node does not exist, or its kubelet rejects the pod.
     """
     applied = new_pods.applied
+    if applied.before.has_unread_nodes:
+        return
     nodes = new_pods.applied.world.cluster.nodes
     for target in applied.new_or_scaled_targets:
         for live in applied.pods(target):

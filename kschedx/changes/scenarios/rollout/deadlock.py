@@ -59,7 +59,7 @@ class PodNames(Record):
         has_new_revision = live in rollout.new_pods
         if not existed or (has_new_revision and rollout.old_pods):
             return "the new pod"
-        if live.node and not has_new_revision:
+        if live.node and not has_new_revision and not rollout.world.snapshot.has_unread_nodes:
             return f"the old pod on {live.node}"
         return f"pod {live.pod.name}"
 
@@ -260,6 +260,8 @@ class DeadlockCause(Record, dict=True):
         pod's own name shows the step, or `cause` names the DaemonSet's only stuck node.
         """
         rollout = self.rollout
+        if rollout.world.snapshot.has_unread_nodes:
+            return ""
         if rollout.item.one_per_node:
             waiting = (unready.pod for unready in rollout.unavailable_pods if not unready.node)
             nodes = sorted(filter(None, map(target_node_of, waiting)))
@@ -386,14 +388,15 @@ class DeadlockCause(Record, dict=True):
     def _describe(self, event: SimulationEvent, stuck: LivePod) -> str:
         """Describe an event, such as "db-0 is deleted on n1"; empty if the timeline omits it."""
         live = event.pod
+        node = self.rollout.world.shown_node(event.node)
         is_of_workload = event.workload == self.rollout.owner
         match event.code:
             case "deleted" if is_of_workload and event.node:
-                return f"{self._names.name_old_pod(live)} is deleted on {event.node}"
+                return f"{self._names.name_old_pod(live)} is deleted on {node}"
             case "stopped" if is_of_workload:
                 requests = live.view.requests
                 frees = f" and frees {format_requests(requests)}" if any(requests.values()) else ""
-                return f"{self._names.name_old_pod(live)} stops on {event.node}{frees}"
+                return f"{self._names.name_old_pod(live)} stops on {node}{frees}"
             case "bound" if any(
                 live.key == competitor.pod for competitor in self._blocking_competitors
             ):

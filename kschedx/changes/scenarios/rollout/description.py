@@ -185,7 +185,7 @@ class _Description:
             waits=tuple(self._waits()) if is_stuck else (),
             evicted=victims_of(rollout.events_caused_by_change),
             timeline=tuple(self._timeline()),
-            remaining={live.key: live.node for live in rollout.old_pods},
+            remaining={live.key: self._known_node(live.node) for live in rollout.old_pods},
             room_holders=tuple(self._largest_pod_in_the_way()) if is_stuck else (),
             unchanged=rollout.controller.count_unchanged_pods(),
             strategy_step=rollout.controller.strategy_step(),
@@ -204,10 +204,16 @@ class _Description:
     def _name(self, key: str) -> str:
         return relative_name(key, self.owner.namespace)
 
+    def _known_node(self, name: str) -> str:
+        """Return a node's name for a field of the report; empty if the nodes were not read."""
+        return "" if self.world.snapshot.has_unread_nodes else name
+
     # Other pods
 
     def _competitors(self) -> Iterator[Competitor]:
         """Yield the pods of other workloads that took capacity freed by the rollout."""
+        if self.world.snapshot.has_unread_nodes:
+            return  # an assumed node has room for all
         freed_nodes = set()
         for event in self.events:
             if event.code == "stopped" and self._is_of_workload(event):
@@ -329,7 +335,9 @@ class _Description:
         if live.terminating:
             return f"is never removed: {self.world.initial.why_node_is_dead(live.node)}"
         if obstacle := self.world.cannot_start.get(live.uid):
-            return f"{obstacle.verb_phrase} on {live.node}: {obstacle.clause}"
+            return (
+                f"{obstacle.verb_phrase} on {self.world.shown_node(live.node)}: {obstacle.clause}"
+            )
         if volumes := self.rollout.blocking_volumes(live):
             return f"cannot start on {live.node}: {volumes[0].sentence(self.owner.namespace)}"
         return "does not become Ready"
@@ -372,7 +380,7 @@ class _Description:
         held_by = competitors
         waits_for = "room" if competitors else "a node"
         if live.terminating:
-            waits_for = f"the kubelet of {live.node}, which does not respond"
+            waits_for = f"the kubelet of {self.world.shown_node(live.node)}, which does not respond"
         elif live.node:
             waits_for = "its containers to become Ready"
             if volumes := self.rollout.blocking_volumes(live):
@@ -416,6 +424,10 @@ class _Description:
                 is_shown_for_any_pod or self._is_of_workload(event)
             ):
                 continue
+            if code == "bound" and not (
+                self._is_of_workload(event) or self._known_node(event.node)
+            ):
+                continue  # on an assumed node, another pod takes nobody's room
             if code == "unschedulable":
                 # Only once for each pod, although the scheduler retries it.
                 if (key, event.pod.uid) in reported_as_pending:
@@ -425,7 +437,8 @@ class _Description:
                 event, retry_counts.get((event.at_seconds, key), 0)
             )
             until = stop_times.get(event.pod.uid) if code == "deleted" else None
-            yield TimelineEntry(event.at_seconds, code, key, event.node, message, detail, until)
+            node = self._known_node(event.node)
+            yield TimelineEntry(event.at_seconds, code, key, node, message, detail, until)
 
     def _describe_event(self, event: SimulationEvent, retry_count: int) -> tuple[str, str]:
         """Return the message and detail of an event.
@@ -433,7 +446,7 @@ class _Description:
         `retry_count` is the number of pending pods that the scheduler retries because of the event.
         """
         name = self._name(event.pod.key)
-        node = event.node
+        node = self.world.shown_node(event.node)
         facts = event.facts
         match event.code:
             case "deleted":
@@ -443,6 +456,8 @@ class _Description:
                 retries = f"; the scheduler retries {pods}" if retry_count else ""
                 requests = format_requests(event.pod.view.requests)
                 return f"{name} stopped on {node}{retries}", f"frees {requests}"
+            case "bound" if self.world.snapshot.has_unread_nodes:
+                return f"{name} is assumed to get a node", ""
             case "bound" if self._is_of_workload(event):
                 return f"{name} bound to {node}", ""
             case "bound":

@@ -156,7 +156,7 @@ class RolloutRun(Record):
     """Pods that are preempted during the rollout."""
     timeline: tuple[TimelineEntry, ...] = ()
     remaining: Mapping[str, str] = field(default_factory=dict)
-    """The node of each old pod that the rollout has not replaced by the end."""
+    """The node of each old pod that the rollout has not replaced; empty if nodes are unread."""
     room_holders: Hidden[tuple[tuple[str, str], ...]] = ()
     """At most one (pod, node): another workload's pod that holds what the Pending pod lacks."""
     undo: Undo | None = None

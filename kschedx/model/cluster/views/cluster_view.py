@@ -491,7 +491,9 @@ class ClusterView:
 
     @property
     def lacks_nodes(self) -> bool:
-        """Whether the nodes were not read, so that no pod can be scheduled in a simulation."""
+        """Whether the nodes were not read, so that there are none, or only assumed ones."""
+        if self.snapshot.has_unread_nodes:
+            return True
         return not self.nodes and not self.snapshot.was_read(Node)
 
     def with_objects(self, items: Iterable[Object]) -> ClusterView:

@@ -31,7 +31,10 @@ class Unknown(_ClauseTemplate):
     KINDS_NOT_READ = "no {} objects were read"
     REPLICA_SETS_NOT_READ = "its ReplicaSets were not read"
     NOT_MODELLED = "{} is not modelled"
-    PENDING_ALREADY = "a pod is Pending already, for a reason outside its namespace"
+    PENDING_ALREADY = "it is Pending already, and its namespace does not show why"
+    CLAIM_FOR_ONE_NODE = (
+        "claim {} is ReadWriteOnce, so a second pod may start only on the node of the first"
+    )
     ENDLESS = "the same events repeat without an end"
     TOO_MANY_PODS = "only {} of its {} pods were simulated"
     CLAIM_DELETED = "claim {} is deleted while the pod uses it"

@@ -102,7 +102,7 @@ class Filters(PluginRules):
         """
         rejection = None
         for plugin in self.profile.pre_filter:
-            result = self._prepared[plugin.name] = plugin.prepare(self.pod, cluster)
+            result = self._prepared[plugin.name] = self._prepare(plugin, cluster)
             if result.rejection_causes:
                 verdict = PluginResult(plugin.name, result.rejection_causes)
                 if verdict.outcome is FilterResult.UNRESOLVABLE:  # no eviction can help
@@ -127,6 +127,11 @@ class Filters(PluginRules):
                     )
         return rejection
 
+    def _prepare(self, plugin: FilterPlugin, cluster: ClusterView) -> Prepared:
+        if cluster.snapshot.has_unread_nodes:
+            return plugin.prepare_for_unread_nodes(self.pod, cluster)
+        return plugin.prepare(self.pod, cluster)
+
     def _applicable_filters(self, cluster: ClusterView) -> list[tuple[FilterPlugin, Any]]:
         """Return the filter plugins that have something to check for the pod, with their states."""
         rules: list[tuple[FilterPlugin, Any]] = []
@@ -136,7 +141,7 @@ class Filters(PluginRules):
                 rules.append((_FilterWithoutPreFilter(plugin.name), None))
                 continue
             if prepared is None:  # the plugin has no PreFilter step, or works without it
-                prepared = plugin.prepare(self.pod, cluster)
+                prepared = self._prepare(plugin, cluster)
             if not prepared.skip:
                 rules.append((plugin, prepared.state))
         return rules

@@ -23,7 +23,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
-from kschedx.replay.engine.causes.cause import Cause, FilterResult, NotModelled
+from kschedx.replay.engine.causes.cause import Cause, FilterResult, NotModelled, SnapshotLacks
 from kschedx.replay.engine.plugin import (
     SKIP,
     CycleError,
@@ -102,6 +102,12 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
                 # but was not read into the snapshot, does not hold the pod back.
                 if error.cause.outcome > FilterResult.NOT_CHECKED:
                     yield error.cause
+
+    def prepare_for_unread_nodes(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        """Leave a pod with devices undecided, since no assumed node has any to allocate."""
+        if not pod.pod.spec.resource_claims:
+            return SKIP
+        return Prepared(rejection_causes=(SnapshotLacks("Node", "the devices of the nodes"),))
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if not self.release.enabled("DynamicResourceAllocation"):

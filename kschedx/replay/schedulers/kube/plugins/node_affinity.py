@@ -133,6 +133,11 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
             return Prepared(required, rejection_causes=(AffinityTermsConflict(),))
         return Prepared(required, allowed_nodes=nodes)
 
+    def prepare_for_unread_nodes(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        """Keep the pod of a DaemonSet on the node to which it is pinned."""
+        named_nodes = self.prepare(pod, cluster).allowed_nodes or frozenset()
+        return Prepared(skip=True, allowed_nodes=named_nodes.intersection(cluster.nodes) or None)
+
     def filter(self, state: RequiredNodeAffinity, node: NodeView) -> Iterator[Cause]:
         added = self.added_required
         if added is not None and not matches_any_term(added, node.name, node.labels):

@@ -105,6 +105,15 @@ class VolumeRestrictions(KubePlugin, ClaimFilter):
             return SKIP
         return Prepared(_ExclusiveVolumes(disks, frozenset(exclusive), uses, users))
 
+    def prepare_for_unread_nodes(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        """Check the claims, as a missing or taken one keeps the pod off every node."""
+        prepared = self.prepare(pod, cluster)
+        return (
+            prepared
+            if prepared.rejection_causes or (prepared.state and prepared.state.uses)
+            else SKIP
+        )
+
     def filter(self, state: _ExclusiveVolumes, node: NodeView) -> Iterable[Cause]:
         conflicts = list(disks_in_use(state.disks, node))
         # Disk conflicts are reported first. Without `uses`, no ReadWriteOncePod claim is taken.

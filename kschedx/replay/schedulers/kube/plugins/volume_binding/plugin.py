@@ -180,6 +180,11 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
             )
         )
 
+    def prepare_for_unread_nodes(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        """Check the state of the claims, but not which nodes can reach their volumes."""
+        prepared = self.prepare(pod, cluster)
+        return prepared if prepared.rejection_causes else SKIP
+
     def filter(self, state: PodClaims, node: NodeView) -> Iterable[Cause]:
         causes, _ = self._find_volumes(state, node)
         return causes
