@@ -25,7 +25,17 @@ from kschedx.base.words import (
     join_all,
 )
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
-from kschedx.changes.verdicts.risk import Doubt, DoubtKey, Issue, Risk, RiskCode, RiskKey, Verdict
+from kschedx.changes.verdicts.risk import (
+    Doubt,
+    DoubtCode,
+    DoubtKey,
+    Issue,
+    Risk,
+    RiskCode,
+    RiskKey,
+    Verdict,
+)
+from kschedx.changes.verdicts.room import describe_clear_namespaces, with_places_joined
 from kschedx.changes.verdicts.same_risk import (
     grouped_risks,
     is_same_risk,
@@ -79,8 +89,7 @@ class Assessment(Record):
                 further_refusals.append(risk)
         distinct_doubts: dict[DoubtKey, Doubt] = {}
         by_message: dict[str, Doubt] = {}
-        # Doubts on whether the change completes come before those on whether it is safe.
-        for doubt in sorted(doubts, key=lambda doubt: not doubt.is_about_outcome):
+        for doubt in sorted(doubts, key=_rank_of_doubt):
             distinct_doubts.setdefault(doubt.key, doubt)
             by_message.setdefault(doubt.message, doubt)
         listed_keys = {doubt.key for doubt in by_message.values()}
@@ -153,7 +162,9 @@ class Assessment(Record):
         if not self.risks and not self.doubts:
             return f"{word}: {if_ok}."
         if not self.risks:
-            return f"{word}: {_with_line(self.doubts[0].message, self.doubts[0].script_line)}."
+            first = with_places_joined(self.doubts)[0]
+            clause = _with_line(first.message, first.script_line)
+            return f"{word}: {describe_clear_namespaces(self.doubts)}{clause}."
 
         worst = self.risks[0]
         if self.leading_risk is not worst:
@@ -249,13 +260,12 @@ class Assessment(Record):
 
     def rows(self) -> Iterator[Row]:
         """Yield the facts behind the verdict, and then further risks, doubts and assumptions."""
-        further_doubts = self.doubts
+        further_doubts = with_places_joined(self.doubts)
         if self.risks:
             yield from self._risk_rows()
         elif self.doubts:
             # Without a risk, the first doubt is in the opening sentence.
-            yield from self.doubts[0].rows
-            further_doubts = self.doubts[1:]
+            yield from further_doubts.pop(0).rows
         for position, doubt in enumerate(further_doubts):
             text = _with_line(doubt.message, doubt.script_line)
             yield Row(Label.UNSURE, text, is_detail=position >= _MAX_ROWS)
@@ -408,6 +418,14 @@ class Assessment(Record):
         if any(risk.effect.has_ready_pod_drop for risk in in_table if risk.effect):
             return False
         return len(grouped_risks(self.risks[1:])) <= _MAX_ROWS  # the Harm rows can name them all
+
+
+def _rank_of_doubt(doubt: Doubt) -> tuple[bool, bool]:
+    """Put doubts on whether the change completes before those on whether it is safe.
+
+    `room` comes last, because every deploy has it if the nodes were not read.
+    """
+    return doubt.code is DoubtCode.ROOM, not doubt.is_about_outcome
 
 
 def _with_line(clause: str, line: int) -> str:

@@ -124,6 +124,10 @@ class DoubtCode(StrEnum):
     """A route or a Service is deleted, or a Service may lead to no pod."""
     RIGHTS = "rights"
     """A role or a binding is deleted."""
+    ROOM = "room"
+    """New pods are like those that run, and nobody has looked whether the nodes have room."""
+    PLACEMENT = "placement"
+    """New pods need something of their nodes that the running pods do not, and it was not read."""
     NOT_SIMULATED = "not-simulated"
     """The simulation cannot decide something else."""
 
@@ -446,7 +450,16 @@ class Doubt(Record):
     def with_origin(self, origin: RiskOrigin) -> Self:
         """Return the doubt with this origin, and with the origin's text and rows."""
         message = ": ".join(filter(None, (origin.headline, origin.label)))
+        if self.code is DoubtCode.ROOM:
+            message = f"{origin.headline}, and {origin.label}"
+        elif self.code is DoubtCode.PLACEMENT:  # the label is no cause, but the earlier value
+            message = f"{origin.headline}. {origin.label[:1].upper()}{origin.label[1:]}"
         return replace(self, message=message, rows=origin.rows, origin=origin)
+
+    @property
+    def is_about_places(self) -> bool:
+        """Whether the doubt is only that the rest of the cluster may have no place for new pods."""
+        return self.code in (DoubtCode.ROOM, DoubtCode.PLACEMENT)
 
     @property
     def key(self) -> DoubtKey:

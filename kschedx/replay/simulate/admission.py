@@ -144,7 +144,8 @@ class SimulatedAdmission:
                 return stored.with_spec(
                     priority=spec.priority, preemption_policy=spec.preemption_policy
                 )
-        self._not_checked[stored.key] = Unknown.NOT_READ.of("PriorityClass", class_name)
+        if not self._snapshot.lacks_rest_of_cluster:  # otherwise, that is the doubt `placement`
+            self._not_checked[stored.key] = Unknown.NOT_READ.of("PriorityClass", class_name)
         return stored
 
     def admit_claim(self, claim: PersistentVolumeClaim, timestamp: str) -> PersistentVolumeClaim:

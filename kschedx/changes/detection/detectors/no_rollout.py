@@ -378,6 +378,8 @@ def _why_no_extra_pod(world: World, scheduler: Scheduler, target: Target) -> Sum
     refusal = world.admission.quota_refusal(extra_pod)
     if refusal is not None:
         return Summary(refusal_reason(refusal), tuple(refusal_rows(refusal)))
+    if world.snapshot.has_unread_nodes:
+        return None  # that is the doubt `room`
     if not scheduler.serves(extra_pod) or find_fitting_node(extra_pod, world.cluster, scheduler):
         return None
     scale_up = simulated_scale_up(world, extra_pod.pod)

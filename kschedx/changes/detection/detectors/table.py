@@ -26,6 +26,7 @@ from kschedx.changes.detection.detectors import (
     policies,
     possible_rollouts,
     refused,
+    room,
     side_effects,
     stuck,
     traffic,
@@ -67,6 +68,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     policies.detect,  # a policy or a webhook may refuse a write or its pods
     unread.detect,  # objects of a kind that was not read may show a risk
     assumed_gates.detect,  # a feature gate that is assumed to be off may be on
+    room.detect,  # new pods need a place on nodes that were not read
 )
 """All detectors. If two report the same code for the same workload, the earlier risk is kept."""
 
@@ -82,7 +84,7 @@ def find_issues(change: ChangeResult) -> list[Issue]:
     issues = list(namespaces.mark_namespace_deletions(issues, change))
     # `issues_of_parts` has the issues of what was simulated separately, such as Helm hooks.
     issues = list(_without_consequences([*issues, *change.issues_of_parts]))
-    issues = list(_without_idle_doubts(issues))
+    issues = list(room.without_idle_room(list(_without_idle_doubts(issues))))
     if not (change.options.lists_obstacles and any(isinstance(each, Risk) for each in issues)):
         return issues
     from kschedx.changes.detection.obstacles import with_obstacles  # a harmless change needs none
@@ -143,7 +145,8 @@ def _without_idle_doubts(issues: Sequence[Issue]) -> Iterator[Issue]:
 
 def _keeps_from_completing(issue: Issue) -> bool:
     """Return whether an issue says that a change fails or may fail, apart from unread kinds."""
-    if _subject_of(issue) == policies.ABOUT_POLICY:
+    is_about_places = isinstance(issue, Doubt) and issue.is_about_places
+    if is_about_places or _subject_of(issue) == policies.ABOUT_POLICY:
         return False  # most such changes pass, so what else is unknown still matters
     if isinstance(issue, Doubt):
         return issue.is_about_outcome and not _subject_of(issue).startswith(ABOUT_UNREAD)

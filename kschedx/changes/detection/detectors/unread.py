@@ -51,7 +51,7 @@ from kschedx.model.cluster.workloads.ownership import (
     templates_of,
 )
 from kschedx.model.cluster.workloads.scalers import scaler_of
-from kschedx.model.snapshot.admission.pod_security import traits_of
+from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import (
@@ -179,25 +179,49 @@ def _needs_of_new_pods(change: ChangeResult) -> Iterator[_Need]:
         name = target.shown_name
         if target.difference == SAME or target.refused_fields or not replicas_of(target.item):
             continue
+        # Without the rest of the cluster, the doubt `room` covers what admits an ordinary pod.
+        has_room_doubt = change.before.lacks_rest_of_cluster
         for kind in _kinds_that_limit_what_is_new(target, change):
-            # `missing_fact` reports these kinds for any new pod if they are unreadable.
-            yield _Need(name, kind, _REFUSES_PODS, if_unreadable=False, is_about_outcome=True)
-        for kind in (ValidatingWebhookConfiguration, MutatingWebhookConfiguration):
-            yield _Need(name, kind, _REFUSES_PODS, if_absent=False, is_about_outcome=True)
-        if change.control_plane.server.is_at_least(_POLICIES_SINCE_MINOR):
-            yield _Need(
-                name,
-                ValidatingAdmissionPolicy,
-                _REFUSES_PODS,
-                if_absent=False,
-                is_about_outcome=True,
-            )
+            if not (has_room_doubt and kind is Namespace):
+                # `missing_fact` reports these kinds for any new pod if they are unreadable.
+                yield _Need(name, kind, _REFUSES_PODS, if_unreadable=False, is_about_outcome=True)
+        if not has_room_doubt:
+            for kind in _kinds_of_admission(change):
+                yield _Need(name, kind, _REFUSES_PODS, if_absent=False, is_about_outcome=True)
+        elif violation := _new_security_violation(target, change):
+            effect = f"Pod Security may refuse the pods of {{name}} ({violation})"
+            yield _Need(name, Namespace, effect, is_about_outcome=True)
         if _lacks_pods_silently(target, change.before):
             effect = "an {kind} may show that the pods of {name} are refused"
             yield _Need(name, Event, effect, if_absent=False, is_about_outcome=True)
         if target.template.spec.resource_claims:
             effect = "a {kind} may hold the devices that {name} needs"
             yield _Need(name, RESOURCE_CLAIM.value, effect, if_absent=False, is_about_outcome=True)
+
+
+def _kinds_of_admission(change: ChangeResult) -> Iterator[type[Object]]:
+    yield from (ValidatingWebhookConfiguration, MutatingWebhookConfiguration)
+    if change.control_plane.server.is_at_least(_POLICIES_SINCE_MINOR):
+        yield ValidatingAdmissionPolicy
+
+
+def _new_security_violation(target: Target, change: ChangeResult) -> str:
+    """Return what Pod Security may newly object to, such as "hostPath volumes"; else empty.
+
+    A workload whose pods run has met its namespace's level, whichever that is. Of a new workload,
+    only the level baseline is asked, since most ordinary pods fall short of restricted.
+    """
+    minor = change.control_plane.server.minor
+    old = target.stored_cron_job or target.before
+    old_traits = (old and traits_of(old, change.before)) or frozenset()
+    new_traits = traits_of(target.item, change.world.snapshot) or frozenset()
+    for level in ("baseline", "restricted") if old else ("baseline",):
+        rules_violated_by = SecurityLevel(level, minor).rules_violated_by
+        if rules_violated_by(old_traits):
+            break  # the namespace has neither this level nor a stricter one
+        if violated := rules_violated_by(new_traits):
+            return violated[0].reason
+    return ""
 
 
 def _lacks_pods_silently(target: Target, cluster: Snapshot) -> bool:

@@ -345,6 +345,8 @@ def _missing_facts(analysis: NewPodAnalysis) -> Iterator[tuple[ObjectName, Missi
 def _unread_classes(applied: SimulatedApply, target: Target) -> Iterator[tuple[str, str]]:
     """Yield the kind and name of each class that the pods name, and whose kind was not read."""
     snapshot = applied.with_non_workloads
+    if snapshot.lacks_rest_of_cluster:
+        return  # a class that no running pod has is the doubt `placement`
     spec = target.template.spec
     priority_class = spec.priority_class_name
     is_absent = (

@@ -44,6 +44,8 @@ def describe_unseen_pods(snapshot: Snapshot) -> str:
     as_read = snapshot.before_changes or snapshot
     if not as_read.was_read(Pod):
         return "no pods were read, so every node looks empty"
+    if as_read.lacks_rest_of_cluster:
+        return ""  # only new pods depend on the other namespaces, and they get the doubt `room`
     return "the input has the pods of only some namespaces" if as_read.lacks_pods else ""
 
 
@@ -104,7 +106,7 @@ def _kinds_lacking_for_update(
     is_new_class = (
         name and name != old_spec.runtime_class_name and not snapshot.get(RuntimeClass, name)
     )
-    if is_new_class and not snapshot.was_read(RuntimeClass):
+    if is_new_class and not (snapshot.was_read(RuntimeClass) or snapshot.lacks_rest_of_cluster):
         yield RuntimeClass, f"so {name} is unknown"
 
     # A quota on cpu or memory rejects a pod unless every container states that resource.
@@ -137,9 +139,10 @@ def _kinds_affecting_admission(
     """Yield the kinds whose objects may refuse or change the pod, each with a clause on how."""
     yield ResourceQuota, "one may refuse its pods"
     yield LimitRange, "one may change or refuse its pods"
-    yield Namespace, "their labels may make Pod Security refuse its pods"
-    if (name := pod.spec.runtime_class_name) and not snapshot.get(RuntimeClass, name):
-        yield RuntimeClass, f"{name} may add an overhead or a nodeSelector"
+    if not snapshot.lacks_rest_of_cluster:  # otherwise `room` and `placement` cover these
+        yield Namespace, "their labels may make Pod Security refuse its pods"
+        if (name := pod.spec.runtime_class_name) and not snapshot.get(RuntimeClass, name):
+            yield RuntimeClass, f"{name} may add an overhead or a nodeSelector"
     account = names_by_refusal_code(pod.spec, source, snapshot)[NO_SERVICE_ACCOUNT]
     # `account` is the name of the pod's ServiceAccount, or None if the input does not show it.
     if account and not _has_account(account, source, snapshot):
