@@ -140,10 +140,10 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
 
 def _link_ends_to_save(snapshot: Snapshot) -> Iterator[WantedKind]:
     """Yield the kinds at the ends of links, except the custom ones that are not installed."""
-    only_namespace = snapshot.only_namespace
+    namespaces = snapshot.only_namespaces
     for kind in kinds.LISTED_LINK_ENDS:
         if kind.name in snapshot.unrequested_kinds:
-            yield WantedKind(kind, [only_namespace or ""], is_needed_everywhere=not only_namespace)
+            yield WantedKind(kind, namespaces, is_needed_everywhere=not namespaces)
 
 
 def _check_redaction(

@@ -205,7 +205,8 @@ def _policies_for_manifests(script: Script, snapshot: Snapshot) -> WantedKind | 
     kind = LINK_END_BY_NAME["NetworkPolicy"]
     if not namespaces or kind.name not in snapshot.unrequested_kinds - snapshot.unreadable_kinds:
         return None
-    unread = [name for name in sorted(namespaces) if not snapshot.was_read(kind.type, name)]
+    readable = sorted(filter(snapshot.covers, namespaces))
+    unread = [name for name in readable if not snapshot.was_read(kind.type, name)]
     return WantedKind(kind, unread, is_needed_everywhere=False) if unread else None
 
 

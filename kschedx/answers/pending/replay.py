@@ -291,7 +291,7 @@ def pods_in(snapshot: Snapshot, namespace: str | None) -> tuple[str | None, list
 
     A question about all namespaces covers only one if the pods of the others could not be read.
     """
-    namespace = namespace or snapshot.only_namespace
+    namespace = namespace or snapshot.sole_namespace
     pods = snapshot.all(Pod).values()
     return namespace, [pod for pod in pods if namespace in (None, pod.namespace)]
 

@@ -79,7 +79,8 @@ def with_metrics_to_save(snapshot: Snapshot, setup: Setup) -> Snapshot:
     if len(pods) > MAX_PODS:
         with_metrics, _ = with_metrics_near(pods, snapshot, setup)
         return with_metrics
-    return _with_metrics([MetricsQuery(snapshot.only_namespace or "")], snapshot, setup)
+    queries = [MetricsQuery(namespace) for namespace in snapshot.only_namespaces or ("",)]
+    return _with_metrics(queries, snapshot, setup)
 
 
 def _with_metrics(queries: Sequence[MetricsQuery], snapshot: Snapshot, setup: Setup) -> Snapshot:

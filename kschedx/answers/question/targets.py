@@ -291,7 +291,7 @@ def _find_pod(snapshot: Snapshot, name: str, namespace: str | None, hint_kinds: 
         hint = f"the names are redacted; {hint}"
     elif not pods:
         hint = _empty_snapshot_hint("pods")
-    namespace = namespace or snapshot.only_namespace
+    namespace = namespace or snapshot.sole_namespace
     place = f" in namespace {namespace}" if namespace is not None else ""
     raise KschedxError("no-such-pod", f"no pod {name}{place}", hint=did_you_mean(similar) or hint)
 
@@ -432,8 +432,8 @@ def find_object_by_name(
             f"{noun} {place}{name} is not known: listing {kind.plural} has failed or is forbidden"
         )
         raise KschedxError("no-such-workload", problem, hint="ask about one of its pods")
-    if snapshot.only_namespace is not None and kind.namespaced and not place:
-        place = f"{snapshot.only_namespace}/"
+    if snapshot.sole_namespace is not None and kind.namespaced and not place:
+        place = f"{snapshot.sole_namespace}/"
     hint = did_you_mean(similar) or _no_similar_name_hint(snapshot, kind, noun, len(items))
     if kind.type in WORKLOADS:
         # The user may mean a workload of another kind, such as OpenKruise's StatefulSet.

@@ -26,11 +26,13 @@ from kschedx.input.files.limits import ByteBudget
 from kschedx.input.files.old_versions import to_current_version, with_original_version
 from kschedx.input.files.saved_annotations import (
     ASKED,
+    ASKED_IN_NAMESPACES,
     COMPLETE,
     HISTORY,
     LACKS_PODS,
     LACKS_WARNINGS,
     LIST_ANNOTATIONS,
+    NAMESPACES,
     REDACTED,
     SAVED_KEYS,
     SWITCHES,
@@ -332,6 +334,10 @@ class SnapshotBuilder:
         by_kind = dict(Snapshot(self._objects).namespaces_read or {})
         for kind, namespaces in self._listed_namespaces.items():
             by_kind[kind] = by_kind.get(kind, frozenset()) | namespaces
+        for name in self._annotated_names(ASKED_IN_NAMESPACES) if self.reads_link_ends else ():
+            if name in kinds.LINK_END_BY_NAME:
+                link_end = kinds.LINK_END_BY_NAME[name]
+                by_kind[link_end.type] = frozenset(self._annotated_names(NAMESPACES))
         return by_kind
 
     @property
@@ -462,12 +468,13 @@ class SnapshotBuilder:
         `complete` declares that the input has every object of the cluster.
         """
         annotations = self._annotations
-        unread = (kind.strip() for kind in annotations.get(UNREAD, "").split(","))
+        is_complete = complete or annotations.get(COMPLETE) == "true"
         is_saved = self._was_saved_by_kschedx()
         snapshot = Snapshot(
             objects=self._objects,
-            complete=complete or annotations.get(COMPLETE) == "true",
-            unreadable_kinds=frozenset(kind for kind in unread if kind),
+            complete=is_complete,
+            only_namespaces=() if is_complete else self._annotated_names(NAMESPACES),
+            unreadable_kinds=frozenset(self._annotated_names(UNREAD)),
             unrequested_kinds=self._kinds_not_asked_for(complete=complete),
             version=annotations.get(VERSION) or self._newest_kubelet(),
             taken_at=annotations.get(TAKEN_AT),
@@ -497,6 +504,11 @@ class SnapshotBuilder:
             snapshot, notes=notes, warnings=warnings, minor_notes=frozenset(self._minor_notes)
         )
 
+    def _annotated_names(self, key: str) -> tuple[str, ...]:
+        """Return the names that an annotation of the List has, separated by commas."""
+        names = (name.strip() for name in self._annotations.get(key, "").split(","))
+        return tuple(sorted(filter(None, names)))
+
     def _was_saved_by_kschedx(self) -> bool:
         """Return whether any of the input is a file from `kschedx snapshot`."""
         return UNREAD in self._annotations or TAKEN_AT in self._annotations
@@ -509,11 +521,12 @@ class SnapshotBuilder:
         """
         link_ends = frozenset(kind.name for kind in kinds.LISTED_LINK_ENDS)
         skipped = frozenset() if self.reads_link_ends else link_ends
-        if complete or self._annotations.get(COMPLETE) != "true":
+        claims_all = self._annotations.get(COMPLETE) == "true" or NAMESPACES in self._annotations
+        if complete or not claims_all:
             return skipped
         if not self._was_saved_by_kschedx():
             return skipped
-        asked = set(self._annotations.get(ASKED, "").split(","))
+        asked = set(self._annotated_names(ASKED))
         return skipped | (link_ends.union(kind.name for kind in kinds.ADD_ONS) - asked)
 
     def _newest_kubelet(self) -> str | None:

@@ -108,7 +108,7 @@ def describe_missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str
     `listed_in` names the namespaces for which a support bundle has a list of pods, even an empty
     one. It is empty if the input is not a bundle.
     """
-    if snapshot.complete or not snapshot.all(Node):
+    if snapshot.complete or snapshot.only_namespaces or not snapshot.all(Node):
         return ""
     missing = sorted(set(snapshot.all(Namespace)) - {*listed_in, *_EMPTY_NAMESPACES})
     if listed_in and missing:

@@ -26,10 +26,12 @@ from kschedx.base.words import printable_json
 from kschedx.input.files import tables
 from kschedx.input.files.saved_annotations import (
     ASKED,
+    ASKED_IN_NAMESPACES,
     COMPLETE,
     HISTORY,
     LACKS_PODS,
     LACKS_WARNINGS,
+    NAMESPACES,
     REDACTED,
     SWITCHES,
     TAKEN_AT,
@@ -82,6 +84,8 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
         complete=snapshot.complete,
         unreadable_kinds=snapshot.unreadable_kinds & {kind.name for kind in kinds.SAVED},
         unrequested_kinds=snapshot.unrequested_kinds,
+        namespaces_read=snapshot.namespaces_read if snapshot.only_namespaces else None,
+        only_namespaces=snapshot.only_namespaces,
         may_lack_fields=True,
         lacks_injector_annotations=snapshot.lacks_injector_annotations,
         lacks_history=True,  # the allow-list drops the times and values of recent changes
@@ -118,7 +122,9 @@ def encode_snapshot(
         VERSION: snapshot.version or None,
         TAKEN_AT: snapshot.taken_at or None,
         COMPLETE: "true" if snapshot.complete else None,
-        ASKED: ",".join(sorted(asked)) if snapshot.complete else None,
+        ASKED: ",".join(sorted(asked)) if snapshot.complete or snapshot.only_namespaces else None,
+        NAMESPACES: ",".join(snapshot.only_namespaces) or None,
+        ASKED_IN_NAMESPACES: ",".join(_asked_only_in_namespaces(snapshot)) or None,
         LACKS_PODS: "true" if snapshot.lacks_pods else None,
         LACKS_WARNINGS: "true" if snapshot.lacks_warning_events else None,
         SWITCHES: None if snapshot.lacks_injector_annotations else "true",
@@ -137,6 +143,14 @@ def encode_snapshot(
         yield separator + (text if is_printable else printable_json(text.decode()).encode())
         separator = b",\n"
     yield b"\n]}\n"
+
+
+def _asked_only_in_namespaces(snapshot: Snapshot) -> Iterator[str]:
+    """Yield the kinds at the ends of links that were listed in all of `only_namespaces`."""
+    for kind in kinds.LISTED_LINK_ENDS if snapshot.only_namespaces else ():
+        is_read = all(snapshot.was_read(kind.type, name) for name in snapshot.only_namespaces)
+        if is_read and kind.name in snapshot.unrequested_kinds:
+            yield kind.name
 
 
 def _encode_items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:

@@ -44,6 +44,10 @@ ASKED: Final = "kschedx.io/asked"
 
 So a kind that is newer than the file does not count as absent from the cluster.
 """
+NAMESPACES: Final = "kschedx.io/namespaces"
+"""Stores `Snapshot.only_namespaces`."""
+ASKED_IN_NAMESPACES: Final = "kschedx.io/asked-in-namespaces"
+"""The kinds that were listed in those namespaces, and whose objects in others may matter too."""
 LACKS_WARNINGS: Final = "kschedx.io/lacks-warnings"
 """Stores `Snapshot.lacks_warning_events`."""
 LACKS_PODS: Final = "kschedx.io/lacks-pods"
@@ -61,6 +65,8 @@ LIST_ANNOTATIONS: Final = (
     COMPLETE,
     UNREAD,
     ASKED,
+    NAMESPACES,
+    ASKED_IN_NAMESPACES,
     REDACTED,
     LACKS_WARNINGS,
     LACKS_PODS,

@@ -33,7 +33,7 @@ from functools import cache, partial
 from http import HTTPStatus
 from itertools import chain
 from typing import Any, Final, Generic, Protocol, TypeVar, cast
-from urllib.parse import urlencode
+from urllib.parse import quote, urlencode
 
 import msgspec
 
@@ -153,6 +153,20 @@ class ListResult(Record):
     """Namespace that was listed; empty for all namespaces."""
 
 
+ResultsByType = dict[object, ListResult]
+"""The result of each list request, by the Python type of its kind (`Kind.type_or_deferred`)."""
+
+
+def join_results(kind: Kind, results: Sequence[ListResult]) -> ListResult:
+    """Join the results of several namespaces. A kind that is missing in one counts as unread."""
+    objects: dict[str, Object] = {}
+    for result in results:
+        if result.objects is None:
+            return ListResult(kind, None, result.failure_reason)
+        objects |= result.objects
+    return ListResult(kind, objects, max(result.failure_reason for result in results))
+
+
 class _ListMeta(msgspec.Struct, frozen=True, rename="camel"):
     continue_: str = msgspec.field(name="continue", default="")
     remaining_item_count: int | None = None
@@ -221,6 +235,10 @@ class Lister(RetryingReader):
         self._progress = progress
         self._listener = listener
         self._version: str | None = None
+        self._forbidden_paths: set[str] = set()
+        """The lists that `select` was refused. Another request would only fill the audit log."""
+        self.only_namespaces: Sequence[str] = ()
+        """The namespaces that stand for "all" in `select`, if the user may read only these."""
         self.failed_reads: dict[str, str] = {}
         """Why each list has failed for a passing reason, by the name of its kind."""
         self.served: discovery.Discovery | None = None
@@ -317,6 +335,23 @@ class Lister(RetryingReader):
             return ListResult(kind, {})
         return ListResult(kind, None, reason)
 
+    def read_one(self, kind: Kind, name: str) -> ListResult:
+        """Get one cluster-scoped object. Raises KschedxError if the server cannot be used."""
+
+        def decode(answer: HttpResponse) -> Mapping[str, Object]:
+            body = read_whole_body(answer, self._transport.display_name)
+            return self._decode_page(b'{"items":[%s]}' % body, kind, old=False)[1]
+
+        try:
+            return ListResult(kind, self.get(f"{kind.list_url_path()}/{quote(name, '')}", decode))
+        except UnreadableError as error:
+            return ListResult(kind, None, str(error))
+        except (ExpiredError, KschedxError) as error:
+            if isinstance(error, KschedxError) and error.code not in _LIST_FAILURE_CODES:
+                raise
+            self._record_failure(kind.name, error)
+            return ListResult(kind, None, LIST_FAILED)
+
     def select(
         self, kind: Kind, namespace: str, selector: str = "", *, all_pages: bool = False
     ) -> ListResult:
@@ -325,7 +360,12 @@ class Lister(RetryingReader):
         Without `all_pages`, only one request is sent. If more objects exist, the result's reason is
         `LIST_TRUNCATED`.
         """
+        if kind.namespaced and not namespace and self.only_namespaces:
+            select = partial(self.select, kind, selector=selector, all_pages=all_pages)
+            return join_results(kind, list(map(select, self.only_namespaces)))
         path = kind.list_url_path(namespace=namespace)
+        if path in self._forbidden_paths:
+            return ListResult(kind, None, FORBIDDEN, namespace)
         selection = {"fieldSelector": selector} if selector else {}
         try:
             if all_pages:
@@ -336,6 +376,8 @@ class Lister(RetryingReader):
             meta, objects = self.get(page_path, decode, MAX_CUSTOM_TRIES)
             return ListResult(kind, objects, LIST_TRUNCATED if meta.continue_ else "", namespace)
         except UnreadableError as error:
+            if str(error) == FORBIDDEN:
+                self._forbidden_paths.add(path)
             return ListResult(kind, None, str(error), namespace)
         except (ExpiredError, KschedxError) as error:
             if kind.type_or_deferred is not OtherObject:  # an unknown kind only explains a risk

@@ -2,8 +2,8 @@
 
 For `kschedx why prod/api-7`, these are the pod's Events, the Warnings in "prod", and any custom
 resource that owns the pod. `with_events_and_owners` adds them to a snapshot that already has the
-pods and workloads. In this module, the namespace "" stands for all namespaces. A snapshot's
-`only_namespace` is set if the user may list pods only there, and not in the whole cluster.
+pods and workloads. In this module, the namespace "" stands for all namespaces. For a user who
+may read only some of them, `Lister.select` asks in each of those.
 
 The API server does not cache Events. Even with a field selector, each list request reads all Events
 of its namespace from etcd. So only namespaces in which something is wrong are queried.
@@ -145,7 +145,7 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
     asked_namespaces = {item.namespace or "default" for item in subjects}
     # Without a known object to go by, take the stated namespace, or else all that may be read.
     if scope.everything or names_custom_kind or (subjects and not name):
-        asked_namespaces = {namespace or snapshot.only_namespace or ""}
+        asked_namespaces = {namespace}
     warning_namespaces = set(asked_namespaces)
     if names_custom_kind or has_troubled_subject:
         warning_namespaces |= _troubled_namespaces(snapshot, troubled, asked_namespaces)
@@ -216,7 +216,7 @@ def _with_preemption_events(snapshot: Snapshot, lister: Lister, scope: EventScop
     has_unscheduled_pod = any(pod.pending and not pod.spec.node_name for pod in pods)
     if not pods or names_a_pod or has_unscheduled_pod:
         return snapshot
-    result = lister.select(_EVENT_KIND, snapshot.only_namespace or "", f"reason={PREEMPTED}")
+    result = lister.select(_EVENT_KIND, "", f"reason={PREEMPTED}")
     if result.objects is None:
         return replace(snapshot, notes=(*snapshot.notes, f"{result.failure_reason}: events"))
     return snapshot.with_objects(result.objects.values())
@@ -253,7 +253,7 @@ def _with_scaling_events(snapshot: Snapshot, lister: Lister) -> Snapshot:
     namespaces = {item.namespace for item in deployments if item.metadata.generation > 1}
     if not namespaces:
         return snapshot
-    namespace = snapshot.only_namespace or _covering_namespace(namespaces)
+    namespace = _covering_namespace(namespaces)
     result = lister.select(_EVENT_KIND, namespace, f"reason={SCALING}")
     return snapshot.with_objects((result.objects or {}).values())
 
@@ -273,7 +273,7 @@ def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:
     }
     if not namespaces:
         return snapshot
-    namespace = snapshot.only_namespace or _covering_namespace(namespaces)
+    namespace = _covering_namespace(namespaces)
     result = lister.select(_EVENT_KIND, namespace, f"reason={FAILED_CREATE}")
     if result.objects is None:
         return replace(

@@ -84,9 +84,7 @@ def with_custom_owners(  # noqa: PLR0913 - what the question needs, and what it 
         name = min(names) if len(names) == 1 and not everything else ""
         requested.add(_Reference(kind, namespace, name))
         selector = f"metadata.name={name}" if name else ""
-        result = lister.select(
-            served_kinds[0], namespace or snapshot.only_namespace or "", selector
-        )
+        result = lister.select(served_kinds[0], namespace, selector)
         objects = result.objects or {}
         owners |= objects
         if result.failure_reason:  # why the list is missing or incomplete

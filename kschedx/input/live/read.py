@@ -2,8 +2,8 @@
 
 `read_cluster` collects the objects from which a command computes its answer. Up to 32 lists are
 requested at a time. If a kind cannot be read, reading continues with a note to the user, and the
-rules that need this kind are not checked. If the server refuses to list all pods or all nodes, only
-the namespace that the user asks about is read.
+rules that need this kind are not checked. If the server refuses to list all pods, only the
+namespaces that the user asks about are read: see `own_namespaces.py`.
 
 There is no note for the kinds in `kinds.ADD_ONS`, such as CronJobs, Leases, webhooks, and the kinds
 of operators, of Argo Rollouts and of Kueue. Only the answers that need such a kind say "not
@@ -26,6 +26,7 @@ from kschedx.input.live.lister import (
     Lister,
     ListResult,
     PodListener,
+    ResultsByType,
 )
 from kschedx.input.live.nearby import (
     EventScope,
@@ -45,6 +46,7 @@ from kschedx.model.api.optional import CLUSTER_QUEUE, KUEUE_CONFIG_MAP, QUEUE, V
 from kschedx.model.api.other_object import GenericStatus, OtherObject
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.scheduling import KubePodGroup, KubeWorkload
+from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
@@ -61,9 +63,6 @@ _GANG_REFERENCES: Final[Mapping[type[Object], Callable[[PodSpec], object]]] = {
 """For each gang scheduling kind, the field by which a pod refers to such an object."""
 _ON_DEMAND: Final = (Event, OtherObject, PodMetrics, *_GANG_REFERENCES)
 """The kinds that are not listed with the others, but only if the answer needs them."""
-
-_ResultsByType = dict[object, ListResult]
-"""The result of each list request, by the Python type of its kind (`Kind.type_or_deferred`)."""
 
 
 def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
@@ -83,8 +82,8 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     if the reason is a passing one. Raises KschedxError if the server cannot be used, or if a kind
     in `essential` cannot be read.
 
-    RBAC may forbid listing pods or nodes cluster-wide. In that case, each forbidden kind is read
-    only in `namespaces`, or in `default_namespace` if those turn out to be the names of kinds.
+    RBAC may forbid listing all pods. Then only those of `namespaces` are read in which it allows
+    that, or `default_namespace` if they turn out to be the names of kinds.
 
     `events` says for which pods to read Events. With None, only the Events on pods that could not
     be created are read. Operators' custom resources are read only if `with_operators` is set.
@@ -98,40 +97,33 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
         for kind in kinds.ALL
         if not kind.only_names and kind.type_or_deferred not in _ON_DEMAND
     )
-    cluster_wide = _read_all(lister, (kind for kind in wanted if kind not in skipped))
-    cluster_wide |= _read_all(lister, _gang_kinds(lister, cluster_wide))
-    snapshot = Snapshot(version=version, taken_at=taken_at, original_documents=lister.originals)
+    results = _read_all(lister, (kind for kind in wanted if kind not in skipped))
+    results = _read_own_namespaces(lister, results, namespaces, default_namespace)
+    results |= _read_gang_kinds(lister, results)
     config_maps = in_parallel(
         partial(lister.read, kinds.BY_TYPE[ConfigMap]),
-        list(_config_map_names(cluster_wide)),
+        list(_config_map_names(results)),
         lister.connections,
     )
-
-    per_namespace: list[ListResult] = []
-    if any(cluster_wide[kind].failure_reason == FORBIDDEN for kind in ESSENTIAL_KINDS):
-        per_namespace = list(_read_per_namespace(namespaces, lister, cluster_wide))
-        # In a target such as "ledger/x", what looked like a namespace may be a custom kind.
-        if not per_namespace and any(map(lister.custom_kinds, namespaces)):
-            per_namespace = list(_read_per_namespace([default_namespace], lister, cluster_wide))
-    narrowed_kinds = {result.kind.type_or_deferred for result in per_namespace}
-    results = [result for kind, result in cluster_wide.items() if kind not in narrowed_kinds]
-    results += per_namespace
-    results += config_maps
+    all_results = [*results.values(), *config_maps]
 
     # Even a command that needs no particular kind fails if not a single object was read.
-    if not essential and not any(result.objects for result in results):
+    if not (essential or lister.only_namespaces or any(result.objects for result in all_results)):
         essential = ESSENTIAL_KINDS
     for kind in essential:
-        # The kind was read neither in the whole cluster nor in single namespaces.
-        if cluster_wide[kind].objects is None and kind not in narrowed_kinds:
+        if results[kind].objects is None:
             raise _forbidden_error(
-                cluster.display_name, cluster_wide[kind], namespaces if kind is Pod else ()
+                cluster.display_name, results[kind], namespaces if kind is Pod else ()
             )
 
-    snapshot = _add_lists(snapshot, results)
-    snapshot = replace(snapshot, unrequested_kinds=frozenset(kind.name for kind in skipped))
-    if per_namespace:
-        snapshot = _mark_partial(snapshot, per_namespace)
+    snapshot = Snapshot(
+        version=version,
+        taken_at=taken_at,
+        original_documents=lister.originals,
+        unrequested_kinds=frozenset(kind.name for kind in skipped),
+        only_namespaces=tuple(sorted(lister.only_namespaces)),
+    )
+    snapshot = _add_lists(snapshot, all_results)
     if events is None:
         snapshot = with_creation_failures(snapshot, lister)
     else:
@@ -158,17 +150,48 @@ def _kinds_to_skip(lister: Lister, *, with_events: bool, with_operators: bool) -
     return skipped
 
 
-def _read_all(lister: Lister, wanted: Iterable[kinds.Kind], namespace: str = "") -> _ResultsByType:
-    """List these kinds in parallel, in one namespace or, by default, in the whole cluster."""
+def _read_all(lister: Lister, wanted: Iterable[kinds.Kind]) -> ResultsByType:
+    """List these kinds in parallel, in the whole cluster."""
     order = {plural: rank for rank, plural in enumerate(_LARGEST_FIRST)}
     largest_first = sorted(wanted, key=lambda kind: order.get(kind.plural, len(order)))
-    results = in_parallel(
-        partial(lister.read, namespace=namespace), largest_first, lister.connections
-    )
+    results = in_parallel(lister.read, largest_first, lister.connections)
     return {result.kind.type_or_deferred: result for result in results}
 
 
-def _gang_kinds(lister: Lister, results: _ResultsByType) -> Iterator[kinds.Kind]:
+def _read_own_namespaces(
+    lister: Lister, cluster_wide: ResultsByType, namespaces: Sequence[str], default_namespace: str
+) -> ResultsByType:
+    """Read single namespaces if the whole cluster is forbidden, and tell `lister` of them."""
+    forbidden = {
+        kind for kind, result in cluster_wide.items() if result.failure_reason == FORBIDDEN
+    }
+    # A user who may list all pods but no nodes may still know only the workloads of a namespace.
+    if not namespaces or not (Pod in forbidden or {Node, Deployment} <= forbidden):
+        return cluster_wide
+    # Imported here, because a user with all rights does not need it.
+    from kschedx.input.live.own_namespaces import find_readable, read_in_namespaces
+
+    kind = kinds.BY_TYPE[Pod if Pod in forbidden else Deployment]
+    readable = find_readable(lister, kind, namespaces)
+    # In a target such as "ledger/x", what looked like a namespace may be a custom kind.
+    names_kind = any(map(lister.custom_kinds, namespaces))
+    if not readable and names_kind and default_namespace not in namespaces:
+        readable = find_readable(lister, kind, [default_namespace])
+    lister.only_namespaces = list(readable)
+    return read_in_namespaces(lister, cluster_wide, kind, readable) if readable else cluster_wide
+
+
+def _read_gang_kinds(lister: Lister, results: ResultsByType) -> ResultsByType:
+    """List the gang scheduling kinds that the pods in `results` need."""
+    gangs = _read_all(lister, _gang_kinds(lister, results))
+    if not lister.only_namespaces:
+        return gangs
+    from kschedx.input.live.own_namespaces import read_forbidden_kinds
+
+    return gangs | read_forbidden_kinds(lister, gangs.values(), lister.only_namespaces)
+
+
+def _gang_kinds(lister: Lister, results: ResultsByType) -> Iterator[kinds.Kind]:
     """Yield the installed gang scheduling kinds, PodGroup and Workload, that unscheduled pods name.
 
     These are kube-scheduler's own kinds, not Volcano's.
@@ -181,7 +204,7 @@ def _gang_kinds(lister: Lister, results: _ResultsByType) -> Iterator[kinds.Kind]
             yield kind
 
 
-def _config_map_names(results: _ResultsByType) -> Iterator[str]:
+def _config_map_names(results: ResultsByType) -> Iterator[str]:
     """Yield the names of the ConfigMaps to read: schedulers' settings and autoscaler status."""
     if results[QUEUE].objects:
         yield VOLCANO_CONFIG_MAP
@@ -189,24 +212,6 @@ def _config_map_names(results: _ResultsByType) -> Iterator[str]:
         yield KUEUE_CONFIG_MAP
     if results[Node].objects:
         yield STATUS_CONFIG_MAP
-
-
-def _read_per_namespace(
-    namespaces: Sequence[str], lister: Lister, cluster_wide: _ResultsByType
-) -> Iterator[ListResult]:
-    """List objects namespace by namespace, for kinds that RBAC forbids listing cluster-wide.
-
-    `cluster_wide` holds the results of the cluster-wide attempts. Yield one result per kind and
-    namespace. A namespace is skipped if its pods cannot be read.
-    """
-    forbidden = [
-        result.kind for result in cluster_wide.values() if result.failure_reason == FORBIDDEN
-    ]
-    for namespace in namespaces:
-        results = _read_all(lister, (kind for kind in forbidden if kind.namespaced), namespace)
-        pods = (cluster_wide | results)[Pod]
-        if pods.objects is not None:
-            yield from (result for result in results.values() if result.objects is not None)
 
 
 def _forbidden_error(
@@ -230,7 +235,7 @@ def _forbidden_error(
     return KschedxError(
         "forbidden",
         f"{cluster_name}: listing {plural} in all namespaces is {reason}",
-        hint=f"{RIGHTS_HINT}. kschedx why also works with rights in one namespace",
+        hint=f"{RIGHTS_HINT}. why, try and check also work with rights in one namespace",
     )
 
 
@@ -238,28 +243,30 @@ def _add_lists(snapshot: Snapshot, results: Sequence[ListResult]) -> Snapshot:
     """Return the snapshot with the listed objects, and notes on kinds that were not read."""
     objects: dict[type[Object], Mapping[str, Object]] = {}
     unread_by_reason: dict[str, set[str]] = {}
-    is_partial = any(result.namespace for result in results)
     for result in sorted(results, key=lambda result: kinds.ALL.index(result.kind)):
         kind = result.kind
         if result.objects is None:
             if kind not in kinds.ADD_ONS:  # an answer that needs an add-on says so itself
                 unread_by_reason.setdefault(result.failure_reason, set()).add(kind.plural)
         # `kind.type` imports the module of a DeferredClass, which an empty list is not worth.
-        # But a partial snapshot must keep the empty list, to record where the kind was read.
-        elif result.objects or is_partial or not isinstance(kind.type_or_deferred, DeferredClass):
+        elif result.objects or not isinstance(kind.type_or_deferred, DeferredClass):
             earlier = objects.get(kind.type)
             objects[kind.type] = {**earlier, **result.objects} if earlier else result.objects
+    notes = {reason: _unread_note(reason, plurals) for reason, plurals in unread_by_reason.items()}
+    unreadable_kinds = frozenset(result.kind.name for result in results if result.objects is None)
+    # The last line of the answer then says what could not be read.
+    is_in_last_line = FORBIDDEN in notes and (
+        snapshot.only_namespaces or "nodes" in unread_by_reason[FORBIDDEN]
+    )
     return replace(
         snapshot,
         objects=objects,
-        complete=True,
+        complete=not snapshot.only_namespaces,
         namespaces_read=None,
-        unreadable_kinds=frozenset(
-            result.kind.name for result in results if result.objects is None
-        ),
-        notes=tuple(
-            _unread_note(reason, unread_by_reason[reason]) for reason in sorted(unread_by_reason)
-        ),
+        unreadable_kinds=unreadable_kinds,
+        lacks_pods=bool(snapshot.only_namespaces) and Node.kind_name not in unreadable_kinds,
+        notes=tuple(notes[reason] for reason in sorted(notes)),
+        minor_notes=frozenset([notes[FORBIDDEN]] if is_in_last_line else ()),
     )
 
 
@@ -275,34 +282,6 @@ def _unread_note(reason: str, plurals: Collection[str]) -> str:
     return f"{note}; {RIGHTS_HINT}" if reason == FORBIDDEN else note
 
 
-def _mark_partial(snapshot: Snapshot, per_namespace: Sequence[ListResult]) -> Snapshot:
-    """Mark the snapshot as incomplete, because some kinds could be read only in some namespaces.
-
-    `per_namespace` holds the results from those namespaces. If pods were read this way, all nodes
-    are dropped from the snapshot. Without the pods of other namespaces, the nodes would seem
-    emptier than they are.
-    """
-    already_read_in = snapshot.namespaces_read or {}
-    all_namespaces = {result.namespace for result in per_namespace}
-    read_in: dict[type[Object], frozenset[str]] = {}
-    for kind in snapshot.objects:
-        namespaces = {result.namespace for result in per_namespace if result.kind.type is kind}
-        # A kind without such a result was listed cluster-wide, which covers all these namespaces.
-        read_in[kind] = already_read_in.get(kind, frozenset()) | (namespaces or all_namespaces)
-    snapshot = replace(snapshot, complete=False, namespaces_read=read_in)
-    pod_namespaces = [result.namespace for result in per_namespace if result.kind.type is Pod]
-    if not pod_namespaces:
-        return snapshot
-    note = f"listing pods in all namespaces is forbidden: read only {' and '.join(pod_namespaces)}"
-    return replace(
-        snapshot,
-        objects={kind: items for kind, items in snapshot.objects.items() if kind is not Node},
-        unreadable_kinds=snapshot.unreadable_kinds | {Node.__name__},
-        only_namespace=pod_namespaces[0],
-        notes=(note,),
-    )
-
-
 def _with_gitops_applications(snapshot: Snapshot, lister: Lister) -> Snapshot:
     """Add GitOps applications, such as Flux's HelmReleases, with one request per installed kind.
 
@@ -313,7 +292,7 @@ def _with_gitops_applications(snapshot: Snapshot, lister: Lister) -> Snapshot:
         installed_kinds = lister.custom_kinds(rule.kind) if rule.kind else []
         if not installed_kinds:
             continue
-        result = lister.select(installed_kinds[0], snapshot.only_namespace or "")
+        result = lister.select(installed_kinds[0], "")
         applications = []
         for key, item in (result.objects or {}).items():
             # With None, the application's spec leaves it unclear, so it is of no use here.

@@ -366,6 +366,7 @@ class Redaction:
             objects=objects,
             complete=plain.complete,
             unreadable_kinds=plain.unreadable_kinds,
+            only_namespaces=tuple(sorted(map(self.name, plain.only_namespaces))),
             lacks_pods=plain.lacks_pods,
             unrequested_kinds=plain.unrequested_kinds | {kind.kind_name for kind in dropped},
             version=plain.version,

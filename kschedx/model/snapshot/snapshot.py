@@ -21,6 +21,7 @@ from msgspec.structs import force_setattr
 from kschedx.base.caching import cached_for_last
 from kschedx.base.overlay import Overlay, changed_keys, updated_mapping
 from kschedx.base.record import Record, field, replace
+from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot import kinds
@@ -164,8 +165,11 @@ class Snapshot(Record):
     By default, these are the namespaces that have objects of the kind when the snapshot is created.
     Objects that are added later, by `--with` or by a simulation, do not count.
     """
-    only_namespace: str | None = None
-    """The namespace whose pods were read, if listing all pods is forbidden; otherwise None."""
+    only_namespaces: tuple[str, ...] = ()
+    """The namespaces that were read, sorted, if the others may not be; otherwise empty.
+
+    Within them the snapshot is as good as `complete`. Any other namespace is unknown, not empty.
+    """
     context_namespace: str | None = None
     """The default namespace of the kubeconfig context, if the snapshot is of a live cluster.
 
@@ -299,13 +303,30 @@ class Snapshot(Record):
     @property
     def lacks_rest_of_cluster(self) -> bool:
         """Whether only namespaces of a real cluster were read, and at most the nodes besides."""
-        return self.has_unread_nodes or self.only_namespace is not None
+        return self.has_unread_nodes or bool(self.only_namespaces)
 
     @property
     def has_all_pods(self) -> bool:
         """Whether the pods of all namespaces were read, so that the free room of nodes is known."""
         as_read = self.before_changes or self
         return as_read.was_read(Pod) and not (as_read.lacks_pods or as_read.lacks_rest_of_cluster)
+
+    @property
+    def sole_namespace(self) -> str | None:
+        """The namespace that was read, if it is the only one; otherwise None."""
+        return self.only_namespaces[0] if len(self.only_namespaces) == 1 else None
+
+    def covers(self, namespace: str | None) -> bool:
+        """Return False if only other namespaces were read. None stands for all namespaces.
+
+        A cluster-scoped object has the namespace "", which every snapshot covers.
+        """
+        return not self.only_namespaces or namespace in ("", *self.only_namespaces)
+
+    def lacks_namespace(self, name: str) -> bool:
+        """Return whether the Namespace objects show that there is none with this name."""
+        namespaces = self.all(Namespace)
+        return bool(name and namespaces) and name not in namespaces and self.covers(name)
 
     def all(self, kind: type[T]) -> Mapping[str, T]:
         """Return all objects of a kind by key; empty if there are none or the kind was not read."""
@@ -365,10 +386,11 @@ class Snapshot(Record):
 
         If it was not, an object that is absent from the snapshot may still exist in the cluster.
         """
-        if kind.kind_name in self.unreadable_kinds:
+        if kind.kind_name in self.unreadable_kinds or not self.covers(namespace or ""):
             return False
         namespaces = (self.namespaces_read or {}).get(kind, frozenset())
-        is_complete = self.complete and kind.kind_name not in self.unrequested_kinds
+        was_requested = kind.kind_name not in self.unrequested_kinds
+        is_complete = was_requested and (self.complete or bool(self.only_namespaces))
         return is_complete or (bool(namespaces) if namespace is None else namespace in namespaces)
 
     def written_config(self, kind: str, namespace: str, name: str) -> ConfigContents | None:

@@ -141,9 +141,9 @@ class Server:
     def require_namespace(self, named: RequestedObject) -> None:
         """Raise RefusedError if the namespace of a new object is known not to exist."""
         name = named.object_name
-        namespaces = self.snapshot.all(Namespace)
         # If the input has no Namespace objects at all, it is not known which ones exist.
-        if name.namespace and self.initial.all(Namespace) and name.namespace not in namespaces:
+        is_known = self.initial.all(Namespace) and self.initial.covers(name.namespace)
+        if name.namespace and is_known and not self.snapshot.get(Namespace, name.namespace):
             raise NoNamespaceError(
                 f"no Namespace {name.namespace} for {name}",
                 code="no-such-object",

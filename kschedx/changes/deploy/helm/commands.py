@@ -53,7 +53,6 @@ from kschedx.changes.deploy.write_manifests import WriteManifests
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.input.repository.problems import NotRenderedError, OutOfReachError
-from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable
@@ -330,10 +329,8 @@ class _Action(Record, dict=True):
 
     def _ensure_namespace(self) -> Iterator[Command]:
         """Create the release's namespace if it is missing, or refuse without --create-namespace."""
-        namespaces = self.progress.server().snapshot.all(Namespace)
         name = self.release.namespace
-        # If the input has no Namespace objects at all, it is not known which ones exist.
-        if not namespaces or name in namespaces:
+        if not self.progress.server().snapshot.lacks_namespace(name):
             return
         if not self.command.call.is_set("create-namespace"):
             raise RefusedError(

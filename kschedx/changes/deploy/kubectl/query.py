@@ -131,9 +131,9 @@ def require_simulated_kind(named: RequestedObject) -> Kind:
 
 def _has_all_objects(snapshot: Snapshot, kind: Kind, namespace: str | None) -> bool:
     """Return whether the input has all objects of a kind in a namespace, or with None in all."""
-    if kind.namespaced and snapshot.only_namespace not in (None, namespace):
+    if kind.namespaced and not snapshot.covers(namespace):
         return False
-    if kind.type is Pod and snapshot.lacks_pods:
+    if kind.type is Pod and snapshot.lacks_pods and not snapshot.only_namespaces:
         return False
     return snapshot.was_read(kind.type, namespace)
 

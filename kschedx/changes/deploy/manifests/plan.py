@@ -301,7 +301,7 @@ class ApplyPlan(Record, dict=True):
         missing = {item.namespace for item in self.manifests.items}.difference(
             known, _BUILT_IN_NAMESPACES
         )
-        return missing if self.before.all(Namespace) else set()
+        return set(filter(self.before.covers, missing)) if self.before.all(Namespace) else set()
 
     @property
     def names_lacking_namespace(self) -> list[ObjectName]:

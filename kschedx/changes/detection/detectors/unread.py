@@ -137,9 +137,7 @@ def _unmet_needs_of_links(change: ChangeResult, others: Sequence[_Need]) -> list
 
 def _is_unmet(need: _Need, as_read: Snapshot) -> bool:
     """Return whether objects of the needed kind may exist although the input has none."""
-    namespace = need.subject.namespace
-    namespaces = as_read.all(Namespace)
-    is_in_new_namespace = namespace and namespaces and namespace not in namespaces
+    is_in_new_namespace = as_read.lacks_namespace(need.subject.namespace)
     if is_in_new_namespace and BY_NAME[need.kind.kind_name].namespaced:
         return False
     if need.kind.kind_name in as_read.unreadable_kinds:

@@ -300,7 +300,8 @@ class Traffic(Policies):
                     return None
             others = (each for each in selected if each.name != connection.server_name)
             return None if any(map(_may_be_proxy, others)) else False
-        names = self.cluster.snapshot.all(Namespace)
+        snapshot = self.cluster.snapshot
+        names = () if snapshot.only_namespaces else snapshot.all(Namespace)
         if not (names and all(self.cluster.has_all(Pod, name) for name in names)):
             return None
         for name in names:

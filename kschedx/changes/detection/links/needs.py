@@ -18,7 +18,7 @@ from kschedx.changes.detection.links.link import Link, LinkKind, LinkState
 from kschedx.changes.detection.links.resolver import NeededKind, needed_kinds
 from kschedx.changes.detection.links.table import LINK_KINDS
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.model.api.core import Namespace, Service
+from kschedx.model.api.core import Service
 from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
@@ -42,8 +42,17 @@ def kinds_to_list(result: ChangeResult) -> Iterator[NeededKind]:
     for need in (*_needs(change, is_live=True), *_needs_of_fixes(change)):
         name = need.kind.kind_name
         is_unasked = name in cluster.unrequested_kinds and name not in cluster.unreadable_kinds
-        if name in LINK_END_BY_NAME and is_unasked and not _was_read(need, cluster):
-            yield need
+        if name in LINK_END_BY_NAME and is_unasked:
+            parts = _readable_parts(need, cluster)
+            yield from (part for part in parts if not _was_read(part, cluster))
+
+
+def _readable_parts(need: NeededKind, cluster: Snapshot) -> list[NeededKind]:
+    """Return the need, or its parts in the user's own namespaces if no others may be read."""
+    if cluster.covers(need.namespace) or not LINK_END_BY_NAME[need.kind.kind_name].namespaced:
+        return [need]
+    own = () if need.namespace else cluster.only_namespaces
+    return [need._replace(namespace=namespace) for namespace in own]
 
 
 def _needs(change: LinkedChange, *, is_live: bool) -> Iterator[NeededKind]:
@@ -144,8 +153,7 @@ def _was_read(need: NeededKind, cluster: Snapshot) -> bool:
     """Return whether the cluster has no further objects of a kind where they are needed."""
     as_read = cluster.before_changes or cluster
     kind = need.kind
-    namespaces = as_read.all(Namespace)
-    if need.namespace and namespaces and need.namespace not in namespaces:
+    if as_read.lacks_namespace(need.namespace or ""):
         return True  # the change creates the namespace
     if kind.kind_name not in as_read.unrequested_kinds:
         return as_read.was_read(kind)

@@ -167,7 +167,7 @@ class NoIpAddress(PlacedDiagnosis):
         node_name = evidence.pod.spec.node_name
         phrase = main_error_phrase(event)
         node = evidence.cluster.nodes.get(node_name)
-        are_all_pods_read = evidence.snapshot.complete and evidence.snapshot.only_namespace is None
+        are_all_pods_read = evidence.snapshot.complete
         has_few_pods = are_all_pods_read and node is not None and len(node.pods) < _FEW_PODS
         # Some IPAM plugins can leak the addresses of deleted pods. If each node has its own range,
         # suspect a leak only if the node has too few pods to have used that range up.

@@ -52,7 +52,7 @@ def namespace_named(name: str, snapshot: Snapshot) -> Namespace | None:
     """
     stored = snapshot.get(Namespace, name)
     if stored is None:
-        are_namespaces_read = snapshot.was_read(Namespace) and snapshot.all(Namespace)
+        are_namespaces_read = snapshot.was_read(Namespace) and snapshot.lacks_namespace(name)
         # A namespace that has pods does exist, so the snapshot only lacks its object.
         if not are_namespaces_read or pods_in_namespace(snapshot.before_changes or snapshot, name):
             return None

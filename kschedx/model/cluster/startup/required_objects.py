@@ -352,7 +352,8 @@ def _missing_in_dump(item: Object, cluster: Snapshot) -> set[RequiredObject]:
     """
     namespace = item.namespace
     # Without all pods, the input cannot show that none has started.
-    if not cluster.untyped_objects or cluster.lacks_pods or not cluster.was_read(Pod, namespace):
+    may_lack_pods = cluster.lacks_pods and not cluster.only_namespaces
+    if not cluster.untyped_objects or may_lack_pods or not cluster.was_read(Pod, namespace):
         return set()
     required = requirements_met_by_running(item, cluster)
     absent = {wanted for wanted in required if _dump_lacks(wanted, namespace, cluster)}

@@ -53,7 +53,7 @@ def require_whole_cluster(snapshot: Snapshot) -> None:
     """Raise KschedxError if only namespaces were read, as a question about nodes needs more."""
     if not snapshot.lacks_rest_of_cluster:
         return
-    if snapshot.only_namespace is None and Node.kind_name not in snapshot.unreadable_kinds:
+    if not snapshot.only_namespaces and Node.kind_name not in snapshot.unreadable_kinds:
         hint = "save them too: kubectl get pods,nodes -A -o json > FILE"
         raise KschedxError(
             "no-nodes", "the question is about nodes, and the input has none", hint=hint

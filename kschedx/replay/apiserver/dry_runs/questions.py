@@ -17,7 +17,7 @@ from typing import Final, Literal, TypeVar
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.additions import RealPod
-from kschedx.model.api.core import Namespace, ServiceAccount
+from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.pod import Pod, PodTemplate
@@ -118,9 +118,7 @@ def dry_run_question_for(
     name = write.name
     method = proposal.method.dry_run_method or proposal.method
     # The real server does not have a namespace that only an earlier step creates.
-    is_new_namespace = (
-        name.namespace and first.all(Namespace) and not first.get(Namespace, name.namespace)
-    )
+    is_new_namespace = first.lacks_namespace(name.namespace)
     is_edit = proposal.manifest is None  # a command such as `kubectl set image`
     # kubectl scale writes to a subresource, which takes other rights.
     is_scaling = method.manager == "kubectl-scale"
