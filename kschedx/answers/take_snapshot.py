@@ -134,6 +134,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         replayed=replayed_count,
         dropped_messages=dropped_count,
         notes=snapshot.notes,
+        namespaces=saved.only_namespaces,
     )
     return TakenSnapshot(content, build_report)
 

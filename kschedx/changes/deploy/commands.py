@@ -30,7 +30,7 @@ from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.changes.scenarios.missing_input import how_to_save_rows
+from kschedx.changes.scenarios.missing_input import how_to_save_rows, unread_namespace_rows
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Service, ServiceAccount
@@ -93,6 +93,12 @@ class Command(Record, kw_only=True):
         The pods of such a resource are simulated after the script.
         """
         return False
+
+    def namespaces(self, default: str) -> Iterator[str]:
+        """Yield the namespaces that the command names. `default` is that of the context."""
+        for named in self.selection.requested_objects:
+            in_namespace = named.in_namespace(self.selection.namespace_of(named, default))
+            yield in_namespace.object_name.deciding_namespace
 
     def parts(self, progress: ScriptProgress) -> Iterator["Command"]:
         """Yield the steps of the command, such as the hooks, writes and waits of `helm upgrade`.
@@ -158,6 +164,7 @@ class Command(Record, kw_only=True):
     def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
         """Carry out the command for one of its objects, whether or not the kind is tracked."""
         kind = named.kind
+        self._require_read_namespace(named, server, request)
         role = self._note_and_get_role(named, server)
         if role is KindRole.SIMULATED and isinstance(kind, Kind):
             self._send_tracked(named, kind, server, request)
@@ -166,6 +173,27 @@ class Command(Record, kw_only=True):
         if self.may_change_cluster:
             # Whatever the server knew of the object's fields is out of date now.
             server.known.forget(self._with_namespace(named, server).object_name)
+
+    def _require_read_namespace(
+        self, named: RequestedObject, server: ScriptServer, request: Request
+    ) -> None:
+        """Raise UndecidedError if the object is in a namespace that was not read."""
+        snapshot = server.snapshot
+        if not snapshot.only_namespaces:
+            return
+        if self.selection.all_namespaces:
+            subject = Uncertainty.UNREAD_NAMESPACE.of("")
+            text = "the command is for all namespaces, and the others were not read"
+            request.add_doubt(text, DoubtCode.NOT_READ, subject=subject)
+            return
+        namespace = self._with_namespace(named, server).object_name.deciding_namespace
+        if not snapshot.covers(namespace):
+            raise UndecidedError(
+                f"namespace {namespace} was not read",
+                DoubtCode.NOT_READ,
+                unread_namespace_rows(snapshot, namespace),
+                subject=Uncertainty.UNREAD_NAMESPACE.of(namespace),
+            )
 
     def _note_and_get_role(self, named: RequestedObject, server: ScriptServer) -> KindRole:
         """Return how the simulation handles an object, and note in the server that it is written.
@@ -300,6 +328,9 @@ class SetNamespace(Command, kw_only=True):
     """`kubectl config set-context --current --namespace`, which affects the later commands."""
 
     namespace: str
+
+    def namespaces(self, default: str) -> Iterator[str]:
+        yield self.namespace
 
     def send(self, server: ScriptServer) -> Request:
         server.namespace = self.namespace

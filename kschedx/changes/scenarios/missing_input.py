@@ -59,6 +59,14 @@ def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     return (Row(Label.CHECK, text, (save_objects_command(resources),)),)
 
 
+def unread_namespace_rows(snapshot: Snapshot, namespace: str) -> tuple[Row, ...]:
+    """Return the row on how to get an answer about a namespace that the snapshot does not cover."""
+    if snapshot.context_namespace is None or snapshot.may_lack_fields:  # it is from a file
+        return (Row(Label.CHECK, f"ask the live cluster, or save namespace {namespace} too"),)
+    text = f"ask for the right to read namespace {namespace}, if you lack it"
+    return (Row(Label.CHECK, f"{text}. kschedx rbac -n {namespace} prints a role that has it"),)
+
+
 def missing_input_rows(world: World, key: str) -> tuple[Row, ...]:
     """Return the rows on how to get the input that would decide an undecided pod or workload.
 

@@ -21,6 +21,7 @@ class Uncertainty(Enum):
     # What the input lacks.
     UNREAD_KIND = auto()
     UNREAD_PODS = auto()
+    UNREAD_NAMESPACE = auto()
     UNREAD_OWNER = auto()
     UNREAD_FIELD = auto()
     PARTIAL_MANIFEST = auto()

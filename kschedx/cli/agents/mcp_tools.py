@@ -8,9 +8,9 @@ The docstrings of the tools are sent to the agent as their descriptions.
 """
 
 import threading
-import time
 from collections.abc import Callable, Sequence
-from typing import Annotated, Final, Literal, NamedTuple
+from functools import cache, partial
+from typing import Annotated, Final, Literal
 
 from mcp.server import MCPServer
 from mcp.server.mcpserver.exceptions import ToolError
@@ -40,6 +40,7 @@ from kschedx.changes.deploy.kubectl.reader import Readers, Script
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
+from kschedx.cli.agents.mcp_cluster import CachedCluster, Scope, WhatIf
 from kschedx.cli.agents.mcp_errors import describe_error, require_reads_for_tool
 from kschedx.cli.agents.mcp_parameters import (
     AS_KUBECTL,
@@ -57,39 +58,20 @@ from kschedx.cli.arguments.workload_edits import WorkloadEdits
 from kschedx.cli.commands.simulate_drain import resolve_node_names
 from kschedx.cli.processes import map_in_processes
 from kschedx.cli.sources.live_cluster import add_cluster_options
-from kschedx.cli.sources.reading import apply_what_if_changes
 from kschedx.cli.sources.required_input import RequiredInput, with_required_nodes
 from kschedx.cli.sources.rereading import Rereader
 from kschedx.cli.sources.script_programs import ScriptPrograms
 from kschedx.input.files.manifests import parse_manifests
-from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.api.selectors import parse_selector_text
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.brief import BriefReport, render_brief, render_proof
 
-_MAX_SNAPSHOT_AGE_SECONDS: Final = 30
-"""Seconds for which a snapshot of a live cluster is reused for further questions."""
 _MAX_CACHED_REPORTS: Final = 16
 """Maximum number of reports that are kept, so that an agent can ask for a `proof` later."""
 
-_Scope = tuple[str | None, str | None]
-"""The (namespace, target) that a tool call asks about, such as ("prod", "deploy/web")."""
 _ComputeReport = Callable[[Snapshot, Setup], BriefReport]
 """A function that computes a tool's report from the cluster's objects and its schedulers."""
-
-
-class _WhatIf(NamedTuple):
-    """The changes that an agent makes to a copy of the cluster, like `--with` and `--without`."""
-
-    with_objects: str
-    """The objects to add or replace, as YAML or JSON text; empty if there are none."""
-    without_objects: Sequence[str] | None
-    """The objects to remove, each as KIND/[NAMESPACE/]NAME."""
-    add_nodes: Sequence[str] | None
-    """The nodes to add, each as a value of `--add-nodes`."""
-    namespace: str | None = None
-    """The default namespace for these objects."""
 
 
 class Tools:
@@ -101,15 +83,8 @@ class Tools:
         `renders` is the option --render, which lets the tool `try` use helm and kustomize.
         """
         self._cluster = cluster
-        self._namespace = namespace
+        self._cached = CachedCluster(cluster, namespace)
         self._renders = renders
-        self._last_read: tuple[Snapshot, Setup] | None = None
-        self._raw: list[Snapshot] = []
-        """The last snapshot before defaults and admission, to which what-if changes are applied.
-
-        The list has at most one item.
-        """
-        self._read_at = 0.0
         self._reports: dict[object, BriefReport] = {}
         """The reports by tool name and arguments, the oldest first."""
         self._one_at_a_time = threading.Lock()
@@ -136,7 +111,7 @@ class Tools:
             return why(snapshot, question, setup)
 
         key = ("pending", namespace, selector)
-        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
+        what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(key, proof, ask, what_if, (namespace, None), RequiredInput.PODS)
 
     def why(
@@ -169,7 +144,7 @@ class Tools:
             return volcano_report or why(snapshot, question, setup)
 
         key = ("why", target, namespace, node)
-        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
+        what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(key, proof, ask, what_if, (namespace, target), RequiredInput.PODS)
 
     def preempt(
@@ -193,7 +168,7 @@ class Tools:
             ("preempt", question),
             proof,
             lambda snapshot, setup: preempt(snapshot, question, setup),
-            _WhatIf(with_objects, without_objects, add_nodes, namespace),
+            WhatIf(with_objects, without_objects, add_nodes, namespace),
         )
 
     def simulate_upgrade(
@@ -253,8 +228,16 @@ class Tools:
             )
 
         key = ("simulate_upgrade", workload, namespace, repr(edits), manifests, base)
-        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
-        return self._answer(key, proof, ask, what_if, (namespace, workload), RequiredInput.CHANGE)
+        what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
+        return self._answer(
+            key,
+            proof,
+            ask,
+            what_if,
+            (namespace, workload),
+            RequiredInput.CHANGE,
+            find_namespaces=partial(_namespaces_in, manifests, base),
+        )
 
     def drain(
         self,
@@ -296,7 +279,7 @@ class Tools:
             return simulate_drain(snapshot, names, setup, plan)
 
         key = ("drain", names, options, pod_selector, stop_seconds)
-        return self._answer(key, proof, ask, _WhatIf(with_objects, without_objects, add_nodes))
+        return self._answer(key, proof, ask, WhatIf(with_objects, without_objects, add_nodes))
 
     def check(
         self,
@@ -323,9 +306,17 @@ class Tools:
             )
             return check(snapshot, change, setup)
 
-        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
+        what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
         key = ("check", manifests, base, namespace)
-        return self._answer(key, proof, ask, what_if, (namespace, None), RequiredInput.CHANGE)
+        return self._answer(
+            key,
+            proof,
+            ask,
+            what_if,
+            (namespace, None),
+            RequiredInput.CHANGE,
+            find_namespaces=partial(_namespaces_in, manifests, base),
+        )
 
     def try_(
         self,
@@ -353,7 +344,8 @@ class Tools:
         taint, cordon, uncordon, drain, delete, rollout, wait and sleep. With --render, also helm.
         """
 
-        def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
+        @cache
+        def read() -> Script:
             programs = ScriptPrograms(self._cluster.sources)
             readers = Readers(read_default_flags=programs.kubectl_defaults)
             if self._renders:
@@ -364,15 +356,27 @@ class Tools:
                 )
             script = read_script(commands, readers)
             self._require_own_cluster(script)
+            return script
+
+        def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
+            script = read()
             snapshot = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
             snapshot = self._cluster.query_server(
                 snapshot, lambda s: writes_of_script(s, script, setup)
             )
             return try_script(snapshot, script, setup, UpgradeOptions())
 
-        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
+        what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
         key = ("try", commands, namespace)
-        return self._answer(key, proof, ask, what_if, (namespace, None), RequiredInput.CHANGE)
+        return self._answer(
+            key,
+            proof,
+            ask,
+            what_if,
+            (namespace, None),
+            RequiredInput.CHANGE,
+            find_namespaces=lambda default: read().namespaces(default),
+        )
 
     def failure(
         self,
@@ -411,7 +415,7 @@ class Tools:
             return simulate_failure(snapshot, names, setup, plan)
 
         key = ("failure", tuple(nodes or ()), selector, each, out_of_service)
-        return self._answer(key, proof, ask, _WhatIf(with_objects, without_objects, add_nodes))
+        return self._answer(key, proof, ask, WhatIf(with_objects, without_objects, add_nodes))
 
     def max(
         self,
@@ -437,7 +441,7 @@ class Tools:
             question = requested.question(snapshot, workload, namespace)
             return find_maximum(snapshot, question, setup, UpgradeOptions())
 
-        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
+        what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(("max", workload, of, namespace, container), proof, ask, what_if)
 
     def _require_own_cluster(self, script: Script) -> None:
@@ -459,9 +463,11 @@ class Tools:
         key: object,
         proof: str | None,
         ask: _ComputeReport,
-        what_if: _WhatIf,
-        scope: _Scope = (None, None),
+        what_if: WhatIf,
+        scope: Scope = (None, None),
         need: RequiredInput = RequiredInput.REPLAY,
+        *,
+        find_namespaces: Callable[[str], Sequence[str]] = lambda _: (),
     ) -> str:
         """Compute a report by calling `ask`, cache it under `key`, and return its short form.
 
@@ -469,7 +475,8 @@ class Tools:
         A cached report is then reused, even if the cluster has changed.
 
         `scope` is the (namespace, target) that the agent asks about, and `need` what the report
-        requires of the cluster. Raises ToolError for any KschedxError.
+        requires of the cluster. `find_namespaces` takes the default namespace, and returns those
+        that the script or the manifests name. Raises ToolError for any KschedxError.
         """
         key = (
             key,
@@ -482,9 +489,9 @@ class Tools:
             try:
                 report = self._reports.get(key) if proof is not None else None
                 if report is None:
-                    snapshot, setup = self._read_if_stale(scope)
+                    snapshot, setup = self._cached.read_if_stale(scope, find_namespaces)
                     if what_if.with_objects or what_if.without_objects or what_if.add_nodes:
-                        snapshot, setup, what_if_note = self._apply(what_if, snapshot, setup)
+                        snapshot, setup, what_if_note = self._cached.apply(what_if, snapshot, setup)
                     snapshot = with_required_nodes(snapshot, need, self._cluster.sources)
                     report = add_cluster_options(ask(snapshot, setup), self._cluster.sources)
                     require_reads_for_tool(snapshot, report)
@@ -502,61 +509,6 @@ class Tools:
         if len(self._reports) > _MAX_CACHED_REPORTS:
             oldest_key = next(iter(self._reports))
             del self._reports[oldest_key]
-
-    def _apply(self, what_if: _WhatIf, real: Snapshot, setup: Setup) -> tuple[Snapshot, Setup, str]:
-        """Apply the agent's changes to a copy of the `real` cluster.
-
-        Return the changed snapshot, its setup, and a note that the answer is about a copy.
-        """
-        default_namespace = what_if.namespace or real.context_namespace or DEFAULT_NAMESPACE
-        (raw,) = self._raw
-        snapshot, new_setup = apply_what_if_changes(
-            raw,
-            self._cluster.sources,
-            what_if.with_objects,
-            what_if.without_objects or (),
-            default_namespace,
-            add_nodes=what_if.add_nodes or (),
-        )
-        snapshot = replace(
-            snapshot, context_namespace=real.context_namespace, cloud_names=real.cloud_names
-        )
-        new_setup = replace(
-            new_setup,
-            autoscaler=setup.autoscaler,
-            read_metrics=setup.read_metrics,
-            config_finder=setup.config_finder,
-            read_link_ends=setup.read_link_ends,
-        )
-        new_notes = (f"Note: {note}." for note in snapshot.notes if note not in real.notes)
-        sentences = ["This answer is about a copy of the cluster with your changes.", *new_notes]
-        return snapshot, new_setup, " ".join(sentences)
-
-    def _read_if_stale(self, scope: _Scope) -> tuple[Snapshot, Setup]:
-        """Return the cluster's snapshot and setup, from the last read if that is still usable.
-
-        Files are read again when they change, and a live cluster when its snapshot is too old.
-        """
-        is_fresh = (
-            self._cluster.is_live and time.monotonic() - self._read_at < _MAX_SNAPSHOT_AGE_SECONDS
-        )
-        # A user who may not list all pods gets a snapshot of one namespace, and this question may
-        # be about another namespace. And a read that has failed may succeed now.
-        last = self._last_read and self._last_read[0]
-        if last and (last.only_namespaces or last.failed_reads):
-            is_fresh = False
-        if self._last_read is None or (self._cluster.may_have_changed and not is_fresh):
-            # Drop the old snapshot first, so that its memory is free for the new one.
-            self._last_read = last = None
-            self._raw = []
-            namespace, target = scope
-            snapshot, setup = self._cluster.read(
-                RequiredInput.PODS, namespace or self._namespace, target, on_raw=self._raw.append
-            )
-            default_namespace = self._namespace or snapshot.context_namespace
-            self._last_read = replace(snapshot, context_namespace=default_namespace), setup
-            self._read_at = time.monotonic()
-        return self._last_read
 
 
 def create_server(
@@ -586,6 +538,11 @@ def create_server(
             structured_output=False,
         )
     return server
+
+
+def _namespaces_in(manifests: str, base: str, default: str) -> list[str]:
+    """Return the namespaces that the manifests and their base name."""
+    return _parse_change(manifests, base, default, Snapshot()).namespaces if manifests else []
 
 
 def _parse_change(

@@ -41,6 +41,7 @@ from kschedx.cli.sources.reading import (
     max_bytes,
     read_cluster_and_setup,
     release_from_options,
+    release_of_cluster,
 )
 from kschedx.cli.sources.required_input import RequiredInput
 from kschedx.findings.assumed_cluster import assumed_cluster
@@ -327,9 +328,7 @@ class CheckRun(Record, dict=True):
         question = RepositoryQuestion(
             Repository(self.paths, files, options),
             self._namespace,
-            release_from_options(self.sources)
-            if self.assumed_pool_size
-            else self._setup.server_release,
+            self._server_release,
             is_one_cluster=bool(self.base) or not self.assumed_pool_size,
             change_template=given,
             destination=rendering.destination,
@@ -398,6 +397,20 @@ class CheckRun(Record, dict=True):
         return context_namespace or "default"
 
     @cached_property
+    def _named_namespaces(self) -> list[str]:
+        """The namespaces of the manifests. `_cluster_for` fills this before the cluster is read."""
+        return []
+
+    @property
+    def _server_release(self) -> Release:
+        """The release to render for. A live cluster is read later, for the rendered namespaces."""
+        if self.assumed_pool_size:
+            return release_from_options(self.sources)
+        if self.sources.filenames:
+            return self._setup.server_release
+        return release_of_cluster(self.sources, self._live)
+
+    @cached_property
     def _cluster(self) -> tuple[Snapshot, Setup]:
         """The real cluster, read live or from the files given with -f."""
         return read_cluster_and_setup(
@@ -405,6 +418,7 @@ class CheckRun(Record, dict=True):
             self.display,
             self.autoscaler,
             namespace=self._namespace,
+            other_namespaces=self._named_namespaces,
             need=RequiredInput.CHANGE,
             live=self._live,
             writes=True,
@@ -418,6 +432,7 @@ class CheckRun(Record, dict=True):
         `nodes` overrides the number of nodes in that assumed cluster.
         """
         if not self.assumed_pool_size:
+            self._named_namespaces.extend(change.namespaces)
             return self._cluster
         display = self.display._replace(quiet=True, verbose=False) if quiet else self.display
         assumed = assumed_cluster(change, nodes or self.assumed_pool_size)

@@ -268,12 +268,15 @@ def simulate_upgrade(
     change = edits.parse()
     refuse_stdin_twice([to or "", *(base or ()), *(sources.filenames or ())])
     live = LiveCluster(sources)
+    default_namespace = namespace or live.namespace
+    manifests = _read_change(to, base, prune, default_namespace, sources=sources, display=display)
     snapshot, setup = read_cluster_and_setup(
         sources,
         display,
         autoscaler,
         namespace=namespace,
         target=target,
+        other_namespaces=manifests.namespaces if manifests else (),
         need=RequiredInput.CHANGE,
         live=live,
         writes=bool(to),
@@ -307,10 +310,6 @@ def simulate_upgrade(
                 snapshot, setup, options, namespace, on_progress
             )
     else:
-        default_namespace = namespace or snapshot.context_namespace
-        manifests = _read_change(
-            to, base, prune, default_namespace, sources=sources, display=display
-        )
         from kschedx.base.record import replace  # it loads msgspec, which --help does not need
 
         change = replace(change, manifest_change=manifests)

@@ -65,10 +65,10 @@ def snapshot(
     ] = False,
     sources: Sources,
     namespace: Annotated[
-        str | None,
+        list[str] | None,
         namespace_option(
-            help="The namespace to save if you may not read the whole cluster. "
-            "Default: that of the context.",
+            help="The namespace to save if you may not read the whole cluster. Repeat it for "
+            "several. Default: that of the context.",
         ),
     ] = None,
     output: Output = OutputFormat.TEXT,
@@ -93,7 +93,8 @@ def snapshot(
     cluster, setup = read_cluster_and_setup(
         sources,
         display,
-        namespace=namespace,
+        namespace=namespace[0] if namespace else None,
+        other_namespaces=namespace or (),
         need=RequiredInput.NOTHING,
         events=EventsToRead.ALL,
         with_reactions=False,

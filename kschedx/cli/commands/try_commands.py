@@ -127,6 +127,7 @@ def try_commands(
         display,
         autoscaler,
         namespace=namespace,
+        other_namespaces=script.namespaces(namespace or live.namespace or "default"),
         need=RequiredInput.CHANGE,
         live=live,
         writes=True,

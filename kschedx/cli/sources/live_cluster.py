@@ -10,7 +10,7 @@ import math
 import re
 import sys
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import cached_property, partial
 from importlib import import_module
 from threading import Thread
@@ -75,6 +75,14 @@ class LiveCluster:
                 return self.access.resolved_context.namespace
         return None
 
+    def version(self) -> str | None:
+        """Ask the server for its Kubernetes version. Return None if it does not tell."""
+        from kschedx.input.live.lister import Lister
+
+        with closing(self.access.connect()) as cluster:
+            version, _ = Lister(cluster).version()
+        return version
+
     def read(
         self,
         display: Display,
@@ -88,7 +96,7 @@ class LiveCluster:
         """Read the cluster into a snapshot, with a progress bar on stderr.
 
         Raises KschedxError if a kind in `essential` cannot be read. If the user may not list all
-        pods or all nodes, only the given `namespaces` are read.
+        pods, only the given `namespaces` are read.
 
         `events` selects the Events to read, by the fields of an `EventScope`: (namespace, target,
         everything, preemptor). None reads no Events. `with_operators` also reads the custom

@@ -63,6 +63,7 @@ def read_cluster_and_setup(
     *,
     namespace: str | None = None,
     target: str | None = None,
+    other_namespaces: Sequence[str] = (),
     need: RequiredInput = RequiredInput.REPLAY,
     events: EventsToRead = EventsToRead.NONE,
     live: LiveCluster | None = None,
@@ -84,6 +85,8 @@ def read_cluster_and_setup(
         autoscaler: The options for simulated autoscalers; None for their defaults.
         namespace: The namespace that the user asks about.
         target: The object that the user asks about, such as "deploy/web".
+        other_namespaces: Those that a script or manifests name. They are read too, if the user may
+            not read the whole cluster.
         need: The objects that must be readable.
         events: The Events to read from a live cluster.
         live: A live cluster that is already selected, to reuse.
@@ -138,9 +141,8 @@ def read_cluster_and_setup(
     else:
         # A user who may not list all pods can still get an answer from a single namespace, unless
         # the scheduler has to be replayed.
-        fallback_namespaces = (
-            () if need is RequiredInput.REPLAY else _candidate_namespaces(target, default_namespace)
-        )
+        named = (*_candidate_namespaces(target, default_namespace), *other_namespaces)
+        fallback_namespaces = () if need is RequiredInput.REPLAY else tuple(dict.fromkeys(named))
         # Each value has the fields of an `EventScope`: namespace, target, everything, preemptor.
         event_scopes = {
             EventsToRead.ASKED: (namespace, target, False, preemptor),
@@ -289,7 +291,25 @@ def _source_name(
     additions = ["your changes"] if sources.with_files or sources.without else []
     if snapshot.what_if_nodes:
         additions.append(format_count(len(snapshot.what_if_nodes), "assumed node"))
-    return f"{name}, with {' and '.join(additions)}" if additions else name
+    if additions:
+        name += f", with {' and '.join(additions)}"
+    return name + _describe_unread_part(snapshot, is_live=not files)
+
+
+def _describe_unread_part(snapshot: "Snapshot", *, is_live: bool) -> str:
+    """Return the end of the footer for a user without access to the whole cluster; else ""."""
+    from kschedx.base.words import inflect, join_names
+
+    namespaces = snapshot.only_namespaces
+    unread = ["nodes"] if "Node" in snapshot.unreadable_kinds else []
+    if namespaces:
+        unread.append("other namespaces" if unread else "the pods of other namespaces")
+    if not unread:
+        return ""
+    noun = inflect(len(namespaces), "namespace", "namespaces")
+    scope = f", only {noun} {printable(join_names(namespaces))}" if namespaces else ""
+    verb = "you may not read" if is_live else "the input lacks"
+    return f"{scope}: {verb} {(' or ' if is_live else ' and ').join(unread)}"
 
 
 def _apply_defaults_and_set_up(
@@ -440,6 +460,13 @@ def release_from_options(sources: Sources) -> "Release":
     from kschedx.replay.schedulers.factory import release_of
 
     return release_of(_scheduler_choice(sources), None)
+
+
+def release_of_cluster(sources: Sources, live: LiveCluster) -> "Release":
+    """Return the release of Kubernetes of a live cluster, without reading its objects."""
+    from kschedx.answers.question.setup import set_up
+
+    return set_up(_scheduler_choice(sources), live.version()).server_release
 
 
 def _scheduler_choice(sources: Sources) -> "SchedulerChoice":

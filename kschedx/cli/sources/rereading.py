@@ -82,6 +82,11 @@ class Rereader:
         return self._cluster.access.resolved_context.display_name if self.is_live else ""
 
     @property
+    def context_namespace(self) -> str | None:
+        """The namespace of the kubeconfig's context, or None for files."""
+        return self._cluster.namespace
+
+    @property
     def may_have_changed(self) -> bool:
         """Whether the input may have changed since the last read. Always true for a cluster."""
         return self.is_live or self._states_at_last_read != self._file_states()
@@ -93,6 +98,8 @@ class Rereader:
         target: str | None = None,
         events: EventsToRead = EventsToRead.ALL,
         on_raw: "Callable[[Snapshot], None]" = lambda _: None,
+        *,
+        other_namespaces: Sequence[str] = (),
     ) -> "tuple[Snapshot, Setup]":
         """Read the cluster again, and return its snapshot and the scheduler setup.
 
@@ -111,6 +118,7 @@ class Rereader:
             self._autoscaler,
             namespace=namespace,
             target=target,
+            other_namespaces=other_namespaces,
             need=need,
             events=events,
             live=self._cluster,

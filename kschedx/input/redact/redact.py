@@ -437,6 +437,8 @@ def _collect_strings(snapshot: Snapshot, kept: Collection[str]) -> Collector:
             collected.text(item.name, role)
             collected.text(item.namespace, "namespace")
             collect(item)
+    for namespace in snapshot.only_namespaces:  # an empty one is in no object
+        collected.text(namespace, "namespace")
     return collected
 
 

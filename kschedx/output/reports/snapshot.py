@@ -46,6 +46,8 @@ class SnapshotReport(Record):
     dropped_messages: int = 0
     """Number of scheduler messages left out of the file because they could not be redacted."""
     notes: tuple[str, ...] = ()
+    namespaces: tuple[str, ...] = ()
+    """The namespaces that the file has, if the others could not be read; otherwise empty."""
 
     @published
     def message(self) -> str:
@@ -69,9 +71,13 @@ class SnapshotReport(Record):
         )
         if self.tables:
             yield "Format", "pods and nodes are compact tables; use --plain for kubectl or jq"
-        if self.unread:
+        if self.namespaces:
+            yield "Scope", f"only {', '.join(self.namespaces)}: other namespaces were not read"
+        if self.namespaces and "Node" in self.unread:
+            yield "Unread", f"nodes and {format_count(len(self.unread) - 1, 'more kind')}"
+        elif self.unread:
             yield "Unread", ", ".join(self.unread)
-        if not self.complete:
+        if not (self.complete or self.namespaces):
             yield "Complete", "unknown: a kind without objects is treated as not read"
         yield from self._redaction_paragraphs()
 

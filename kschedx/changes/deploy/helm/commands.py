@@ -90,6 +90,9 @@ class HelmCommand(ChangingCommand, kw_only=True):
     installed: Callable[[ReleaseName], ReleaseHistory | None]
     """A function that reads a release from the live cluster, or returns None for a snapshot."""
 
+    def namespaces(self, default: str) -> Iterator[str]:
+        yield self.call.flag_text("namespace") or default
+
     def parts(self, progress: ScriptProgress) -> Iterator[Command]:
         namespace = self.call.flag_text("namespace") or progress.server().snapshot.context_namespace
         action = _Action(self, ReleaseName(namespace or DEFAULT_NAMESPACE, self.release), progress)

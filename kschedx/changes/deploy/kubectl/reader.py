@@ -104,6 +104,10 @@ class Script(Record):
     In a simulation, these may differ from `commands`. It is None in the result of `read_line`.
     """
 
+    def namespaces(self, default: str) -> list[str]:
+        """Return the namespaces that the commands name. `default` is that of the context."""
+        return [name for command in self.commands for name in command.namespaces(default) if name]
+
 
 def refuse_files(path: str, recursive: bool) -> Iterable[ManifestFile]:  # noqa: FBT001 - a ReadFile
     """Refuse to read any file. This is the `ReadFile` for callers that allow no file access."""

@@ -79,6 +79,12 @@ class ManifestChange(Record):
     is_since_commit: bool = False
     """Whether the base is from --base-ref. An error that it has too is then only a warning."""
 
+    @property
+    def namespaces(self) -> list[str]:
+        """The namespaces that the new and the old manifests name."""
+        keys = (*self.manifests.documents, *(self.base.documents if self.base else ()))
+        return sorted({ObjectName(*key).deciding_namespace for key in keys} - {""})
+
 
 class UncheckedInput(Record):
     """Input that would create pods but cannot be checked, such as unrendered Helm charts."""

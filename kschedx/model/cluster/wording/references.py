@@ -31,6 +31,11 @@ class ObjectName(Record, order=True):
         return f"{self.namespace}/{self.name}" if self.namespace else self.name
 
     @property
+    def deciding_namespace(self) -> str:
+        """The namespace whose rights it takes to read the object. For a Namespace, its own name."""
+        return self.name if self.kind == "Namespace" else self.namespace
+
+    @property
     def as_tuple(self) -> tuple[str, str, str]:
         return self.kind, self.namespace, self.name
 

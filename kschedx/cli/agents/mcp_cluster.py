@@ -1,0 +1,114 @@
+"""The cluster about which an agent asks: the last snapshot, and copies of it with changes.
+
+An agent asks several questions in a row, so a snapshot is reused for as long as it can be trusted.
+"""
+
+import time
+from collections.abc import Callable, Sequence
+from typing import Final, NamedTuple
+
+from kschedx.answers.question.setup import Setup
+from kschedx.base.record import replace
+from kschedx.cli.sources.reading import apply_what_if_changes
+from kschedx.cli.sources.required_input import RequiredInput
+from kschedx.cli.sources.rereading import Rereader
+from kschedx.model.api.meta import DEFAULT_NAMESPACE
+from kschedx.model.snapshot.snapshot import Snapshot
+
+_MAX_SNAPSHOT_AGE_SECONDS: Final = 30
+"""Seconds for which a snapshot of a live cluster is reused for further questions."""
+
+Scope = tuple[str | None, str | None]
+"""The (namespace, target) that a tool call asks about, such as ("prod", "deploy/web")."""
+
+
+class WhatIf(NamedTuple):
+    """The changes that an agent makes to a copy of the cluster, like `--with` and `--without`."""
+
+    with_objects: str
+    """The objects to add or replace, as YAML or JSON text; empty if there are none."""
+    without_objects: Sequence[str] | None
+    """The objects to remove, each as KIND/[NAMESPACE/]NAME."""
+    add_nodes: Sequence[str] | None
+    """The nodes to add, each as a value of `--add-nodes`."""
+    namespace: str | None = None
+    """The default namespace for these objects."""
+
+
+class CachedCluster:
+    """Reads the cluster, unless the last snapshot still serves."""
+
+    def __init__(self, cluster: Rereader, namespace: str | None) -> None:
+        """`namespace` overrides the namespace of the kubeconfig's context."""
+        self._cluster = cluster
+        self._namespace = namespace
+        self._last_read: tuple[Snapshot, Setup] | None = None
+        self._raw: list[Snapshot] = []
+        """The last snapshot before defaults and admission, to which what-if changes are applied.
+
+        The list has at most one item.
+        """
+        self._read_at = 0.0
+
+    def apply(self, what_if: WhatIf, real: Snapshot, setup: Setup) -> tuple[Snapshot, Setup, str]:
+        """Apply the agent's changes to a copy of the `real` cluster.
+
+        Return the changed snapshot, its setup, and a note that the answer is about a copy.
+        """
+        default_namespace = what_if.namespace or real.context_namespace or DEFAULT_NAMESPACE
+        (raw,) = self._raw
+        snapshot, new_setup = apply_what_if_changes(
+            raw,
+            self._cluster.sources,
+            what_if.with_objects,
+            what_if.without_objects or (),
+            default_namespace,
+            add_nodes=what_if.add_nodes or (),
+        )
+        snapshot = replace(
+            snapshot, context_namespace=real.context_namespace, cloud_names=real.cloud_names
+        )
+        new_setup = replace(
+            new_setup,
+            autoscaler=setup.autoscaler,
+            read_metrics=setup.read_metrics,
+            config_finder=setup.config_finder,
+            read_link_ends=setup.read_link_ends,
+        )
+        new_notes = (f"Note: {note}." for note in snapshot.notes if note not in real.notes)
+        sentences = ["This answer is about a copy of the cluster with your changes.", *new_notes]
+        return snapshot, new_setup, " ".join(sentences)
+
+    def read_if_stale(
+        self, scope: Scope, find_namespaces: Callable[[str], Sequence[str]]
+    ) -> tuple[Snapshot, Setup]:
+        """Return the cluster's snapshot and setup, from the last read if that is still usable.
+
+        Files are read again when they change, and a live cluster when its snapshot is too old.
+        """
+        is_fresh = (
+            self._cluster.is_live and time.monotonic() - self._read_at < _MAX_SNAPSHOT_AGE_SECONDS
+        )
+        # A user who may not list all pods gets a snapshot of one namespace, and this question may
+        # be about another namespace. And a read that has failed may succeed now.
+        last = self._last_read and self._last_read[0]
+        if last and (last.only_namespaces or last.failed_reads):
+            is_fresh = False
+        if self._last_read is None or (self._cluster.may_have_changed and not is_fresh):
+            # Drop the old snapshot first, so that its memory is free for the new one.
+            self._last_read = last = None
+            self._raw = []
+            namespace, target = scope
+            namespace = namespace or self._namespace
+            default = namespace or self._cluster.context_namespace or DEFAULT_NAMESPACE
+            snapshot, setup = self._cluster.read(
+                RequiredInput.PODS,
+                namespace,
+                target,
+                on_raw=self._raw.append,
+                other_namespaces=find_namespaces(default) if self._cluster.is_live else (),
+            )
+            default_namespace = self._namespace or snapshot.context_namespace
+            self._last_read = replace(snapshot, context_namespace=default_namespace), setup
+            self._read_at = time.monotonic()
+        return self._last_read
