@@ -19,8 +19,8 @@ from tests.unread.tenant_server import TenantServer
 QUOTA = """apiVersion: v1
 kind: ResourceQuota
 metadata: {name: few, namespace: shop}
-spec: {hard: {pods: "6"}}
-status: {hard: {pods: "6"}, used: {pods: "4"}}"""
+spec: {hard: {pods: "8"}}
+status: {hard: {pods: "8"}, used: {pods: "6"}}"""
 SHOP = replaced(APP, [added(QUOTA)])
 CLUSTER = deployed("\n---\n".join(SHOP.replace("shop", name) for name in ("shop", "blog", "bank")))
 for each in CLUSTER:

@@ -86,7 +86,6 @@ def find_issues(change: ChangeResult) -> list[Issue]:
     # `issues_of_parts` has the issues of what was simulated separately, such as Helm hooks.
     issues = list(_without_consequences([*issues, *change.issues_of_parts]))
     issues = list(room.without_idle_room(list(_without_idle_doubts(issues))))
-    issues = list(_without_idle_doubts(issues))
     if change.before.only_namespaces:
         issues = list(unread_namespaces.with_unread_namespaces(issues, change))
     if not (change.options.lists_obstacles and any(isinstance(each, Risk) for each in issues)):
