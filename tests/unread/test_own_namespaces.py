@@ -35,7 +35,8 @@ ROLES = {
 }
 OVER_QUOTA = "kubectl scale statefulset/cache --replicas=9"
 ON_HOST = """kubectl patch deploy/store -p '{"spec":{"template":{"spec":{"hostPID":true}}}}'"""
-SERVICE_PORT = """kubectl patch svc/store --type=json -p '[{"op":"add","path":"/spec/ports/0/port","value":81}]'"""
+PORT_PATCH = '[{"op":"add","path":"/spec/ports/0/port","value":81}]'
+SERVICE_PORT = f"kubectl patch svc/store --type=json -p '{PORT_PATCH}'"
 
 
 def assessment(answer):
@@ -174,6 +175,40 @@ def test_a_snapshot_gives_the_answers_of_the_live_namespaces(role, tmp_path):
 
 def issues_of(found):
     return found["verdict"], [each["message"] for each in (*found["risks"], *found["doubts"])]
+
+
+@pytest.mark.parametrize(
+    "question",
+    [
+        "why -n bank",
+        "why deploy/bank/store",
+        "simulate-upgrade --all -n bank",
+        "simulate-upgrade deploy/store -n bank",
+    ],
+)
+def test_a_snapshot_does_not_answer_for_another_namespace(question, tmp_path):
+    file = str(tmp_path / "saved.json")
+    TenantServer(CLUSTER).ask(tmp_path, "snapshot", file)
+
+    answer = ask(*question.split(), "-f", file)
+
+    assert answer.code == 3
+    assert "namespace bank was not read, only shop" in answer.err
+
+
+@pytest.mark.parametrize("options", [(), ("--complete",)])
+def test_the_dump_of_a_namespace_answers_only_for_that_namespace(options, tmp_path):
+    own = (item for item in CLUSTER if item["metadata"].get("namespace") == "shop")
+    source = "-f", saved(tmp_path, *own), *options
+
+    over_quota = ask("try", *source, f"{OVER_QUOTA} -n shop")
+    restart = ask("try", *source, "-o", "json", "kubectl rollout restart deploy/store -n shop")
+    elsewhere = ask("try", *source, "kubectl create configmap new -n bank")
+
+    assert (over_quota.code, "few" in over_quota.out) == (1, True)
+    assert "only namespace shop, without nodes" in flat(over_quota.out)
+    assert [doubt["code"] for doubt in assessment(restart)["doubts"]] == ["room"]
+    assert elsewhere.out.startswith("Not checked: namespace bank was not read.")
 
 
 def test_a_redacted_snapshot_hides_the_name_of_its_namespace(tmp_path):

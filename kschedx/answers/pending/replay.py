@@ -36,6 +36,7 @@ from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
+from kschedx.model.cluster.status.missing_facts import require_namespace_read
 from kschedx.model.cluster.status.needs import Need
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.owners import owners_of
@@ -291,6 +292,7 @@ def pods_in(snapshot: Snapshot, namespace: str | None) -> tuple[str | None, list
 
     A question about all namespaces covers only one if the pods of the others could not be read.
     """
+    require_namespace_read(snapshot, namespace)
     namespace = namespace or snapshot.sole_namespace
     pods = snapshot.all(Pod).values()
     return namespace, [pod for pod in pods if namespace in (None, pod.namespace)]

@@ -22,7 +22,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 def with_assumed_nodes(snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with assumed nodes, if it shows a namespace and no nodes were read."""
-    if snapshot.all(Node) or snapshot.was_read(Node) or not _shows_namespace(snapshot):
+    if snapshot.all(Node) or snapshot.was_read(Node) or not shows_namespace(snapshot):
         return snapshot
     pods = list(snapshot.all(Pod).values())
     pools = list(_pools_of(pods))
@@ -32,7 +32,7 @@ def with_assumed_nodes(snapshot: Snapshot) -> Snapshot:
     return replace(completed, assumed_pool_size=1, is_from_api_server=snapshot.is_from_api_server)
 
 
-def _shows_namespace(snapshot: Snapshot) -> bool:
+def shows_namespace(snapshot: Snapshot) -> bool:
     """Return whether the snapshot has the pods of a namespace, and not just some manifests."""
     if snapshot.was_read(Pod) or snapshot.only_namespaces:
         return True

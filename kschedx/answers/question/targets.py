@@ -19,6 +19,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.optional import POD_GROUP, QUEUE, VOLCANO_JOB
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.status.missing_facts import require_namespace_read
 from kschedx.model.cluster.wording.names import short_node_names
 from kschedx.model.cluster.wording.printed_commands import kschedx
 from kschedx.model.cluster.workloads.ownership import pods_of
@@ -283,6 +284,7 @@ def _find_pod(snapshot: Snapshot, name: str, namespace: str | None, hint_kinds: 
     pods = list(snapshot.all(Pod).values())
     if matches := matches_by_name(snapshot, pods, name, namespace):
         return _only_match(matches, "ambiguous-pod", "pods")
+    require_namespace_read(snapshot, namespace)
     if kind := find_kind(name):
         raise _error_for_kind_without_name(snapshot, name, kind, namespace, hint_kinds)
     similar = _find_similar_targets(snapshot, name, namespace, hint_kinds)
@@ -422,6 +424,7 @@ def find_object_by_name(
     namespace = namespace if kind.namespaced else None
     if matches := matches_by_name(snapshot, items, name, namespace):
         return _only_match(matches, "ambiguous-workload", f"{noun}s")
+    require_namespace_read(snapshot, namespace)
     similar = [full_name(item) for item in _find_similar_objects(name, items, namespace)]
     place = f"{namespace}/" if namespace is not None else ""
     if failure := snapshot.failed_reads.get(kind.name):

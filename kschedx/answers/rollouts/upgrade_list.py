@@ -51,6 +51,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.startup.required_objects import lacks_requirement
+from kschedx.model.cluster.status.missing_facts import require_namespace_read
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.operators import operator_of_pod
@@ -251,6 +252,7 @@ def _find_restartable_workloads(state: InitialState, namespace: str | None) -> l
     Some operators delete the outdated pods of their StatefulSets themselves. The operator's custom
     resource is then returned in place of those StatefulSets, which are called its *members*.
     """
+    require_namespace_read(state.cluster.snapshot, namespace)
     store = state.store
     custom_resources = [
         workload

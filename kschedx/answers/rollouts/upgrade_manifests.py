@@ -36,6 +36,7 @@ from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.model.api.validation import ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import runs_to_completion
+from kschedx.model.cluster.status.missing_facts import require_namespace_read
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.kinds import ROLLABLE_KINDS
@@ -216,6 +217,8 @@ def _choose_workloads(
     existing = [target.owner for target in with_rollouts if target.before or target.replaced_object]
     is_upgrade = existing or change.base or possible_plans[-1].pruned
     if not with_rollouts or not is_upgrade:
+        for target in with_rollouts:
+            require_namespace_read(possible_plans[0].before, target.owner.namespace)
         raise _error_for_nothing_to_upgrade(change, has_rollouts=bool(with_rollouts))
 
     changed_or_new: list[Owner] = []

@@ -301,15 +301,17 @@ def _describe_unread_part(snapshot: "Snapshot", *, is_live: bool) -> str:
     from kschedx.base.words import inflect, join_names
 
     namespaces = snapshot.only_namespaces
-    unread = ["nodes"] if "Node" in snapshot.unreadable_kinds else []
+    lacks_nodes = "Node" in snapshot.unreadable_kinds or snapshot.has_unread_nodes
+    unread = ["nodes"] if lacks_nodes else []
     if namespaces:
         unread.append("other namespaces" if unread else "the pods of other namespaces")
     if not unread:
         return ""
     noun = inflect(len(namespaces), "namespace", "namespaces")
     scope = f", only {noun} {printable(join_names(namespaces))}" if namespaces else ""
-    verb = "you may not read" if is_live else "the input lacks"
-    return f"{scope}: {verb} {(' or ' if is_live else ' and ').join(unread)}"
+    if is_live:
+        return f"{scope}: you may not read {' or '.join(unread)}"
+    return f"{scope}, without nodes" if lacks_nodes else f"{scope} and the nodes"
 
 
 def _apply_defaults_and_set_up(

@@ -59,9 +59,12 @@ def _with_nodes_for_change(snapshot: "Snapshot", sources: Sources) -> "Snapshot"
     """
     from kschedx.model.api.node import Node
 
-    if not snapshot.was_read(Node):
-        from kschedx.answers.question.assumed_nodes import with_assumed_nodes
+    if not snapshot.all(Node):
+        from kschedx.answers.question.assumed_nodes import shows_namespace, with_assumed_nodes
+        from kschedx.input.files.coverage import as_dump_of_namespaces
 
+        if sources.filenames and shows_namespace(snapshot):
+            snapshot = as_dump_of_namespaces(snapshot)
         snapshot = with_assumed_nodes(snapshot)
     if not snapshot.lacks_rest_of_cluster:
         require_nodes(snapshot, sources)

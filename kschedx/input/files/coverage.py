@@ -20,7 +20,7 @@ from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.ecosystem.karpenter import NODE_POOL
-from kschedx.model.snapshot.kinds import DEVICE_KINDS, kind_of
+from kschedx.model.snapshot.kinds import DEVICE_KINDS, SAVED, kind_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import SOME_NODE
 
@@ -100,6 +100,34 @@ def mark_owners_unread(snapshot: Snapshot) -> Snapshot:
     owner_kinds = filter(None, (kind_of(*owner) for owner in owners))
     missing = {kind.name for kind in owner_kinds if not snapshot.all(kind.type)}
     return replace(snapshot, unrequested_kinds=snapshot.unrequested_kinds | missing)
+
+
+def as_dump_of_namespaces(snapshot: Snapshot) -> Snapshot:
+    """Limit a dump without nodes to the namespaces that it has objects of.
+
+    It comes from a command such as `kubectl get all,quota -n shop`, and says nothing about other
+    namespaces. With `--complete`, it still says nothing about cluster-scoped kinds, unless no pod
+    has a node: then the cluster may really have none.
+    """
+    has_bound_pods = any(pod.spec.node_name for pod in snapshot.all(Pod).values())
+    if (
+        snapshot.all(Node)
+        or snapshot.only_namespaces
+        or Node.kind_name in snapshot.unreadable_kinds
+    ):
+        return snapshot
+    if snapshot.complete and (snapshot.taken_at or not has_bound_pods):
+        return snapshot
+    namespaced = {kind.name for kind in SAVED if kind.namespaced}
+    read_in = (snapshot.namespaces_read or {}).items()
+    namespaces = {name for kind, names in read_in if kind.kind_name in namespaced for name in names}
+    unknown = {kind.name for kind in SAVED if not (snapshot.complete and kind.namespaced)}
+    return replace(
+        snapshot,
+        complete=False,
+        only_namespaces=tuple(sorted(namespaces - {""})),
+        unrequested_kinds=snapshot.unrequested_kinds | unknown,
+    )
 
 
 def describe_missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:

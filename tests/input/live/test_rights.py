@@ -6,6 +6,7 @@ import yaml
 
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
+from tests.questions import ask
 
 RBAC = Path(__file__).parents[3] / "docs" / "rbac.yaml"
 
@@ -28,3 +29,24 @@ def test_the_role_grants_exactly_the_necessary_rights() -> None:
     named = {name for rule in role["rules"] for name in rule.get("resourceNames", ())}
     assert named == {name for kind in kinds.ALL for name in kind.only_names}
     assert {verb for rule in role["rules"] for verb in rule["verbs"]} == {"list"}
+
+
+def test_the_role_of_a_namespace_has_the_namespaced_rights_of_the_cluster_role() -> None:
+    def granted(text: str, kind: str) -> set[tuple[str, str, str]]:
+        (role,) = (item for item in yaml.safe_load_all(text) if item["kind"] == kind)
+        return {
+            (group, resource, verb)
+            for rule in role["rules"]
+            for group in rule["apiGroups"]
+            for resource in rule["resources"]
+            for verb in rule["verbs"]
+        }
+
+    printed = ask("rbac", "-n", "no").out
+    cluster_scoped = {(k.groups[0], k.plural, "list") for k in kinds.SAVED if not k.namespaced}
+    by_name = {("", "namespaces", "get"), ("", "configmaps", "get")}
+
+    expected = granted(RBAC.read_text(), "ClusterRole") - cluster_scoped | by_name
+    assert granted(printed, "Role") == expected
+    assert {item["metadata"]["namespace"] for item in yaml.safe_load_all(printed)} == {"no"}
+    assert ask("rbac", "-n", "Not a name").code == 2

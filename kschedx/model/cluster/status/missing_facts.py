@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from kschedx.base.errors import RIGHTS_HINT, KschedxError
+from kschedx.base.words import join_names
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -49,11 +50,21 @@ def describe_unseen_pods(snapshot: Snapshot) -> str:
     return "the input has the pods of only some namespaces" if as_read.lacks_pods else ""
 
 
+def require_namespace_read(snapshot: Snapshot, namespace: str | None) -> None:
+    """Raise KschedxError if a question is about a namespace that was not read."""
+    if namespace and not snapshot.covers(namespace):
+        raise KschedxError(
+            "namespace-not-read",
+            f"namespace {namespace} was not read, only {join_names(snapshot.only_namespaces)}",
+            hint=f"read it with a role that kschedx rbac -n {namespace} prints",
+        )
+
+
 def require_whole_cluster(snapshot: Snapshot) -> None:
     """Raise KschedxError if only namespaces were read, as a question about nodes needs more."""
     if not snapshot.lacks_rest_of_cluster:
         return
-    if not snapshot.only_namespaces and Node.kind_name not in snapshot.unreadable_kinds:
+    if snapshot.has_unread_nodes and Node.kind_name not in snapshot.unreadable_kinds:
         hint = "save them too: kubectl get pods,nodes -A -o json > FILE"
         raise KschedxError(
             "no-nodes", "the question is about nodes, and the input has none", hint=hint
