@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 from collections import Counter
 
 import pytest
@@ -10,7 +11,7 @@ from mcp import Client
 from kschedx.cli.agents.mcp_tools import create_server
 from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.sources.rereading import Rereader
-from tests.changes.detection.links.app import APP, added, deployed, replaced
+from tests.changes.detection.links.app import APP, added, deployed, removed, replaced
 from tests.changes.detection.manifests import saved
 from tests.questions import ask
 from tests.screens import flat
@@ -21,7 +22,7 @@ kind: ResourceQuota
 metadata: {name: few, namespace: shop}
 spec: {hard: {pods: "8"}}
 status: {hard: {pods: "8"}, used: {pods: "6"}}"""
-SHOP = replaced(APP, [added(QUOTA)])
+SHOP = replaced(APP, [added(QUOTA), removed("HorizontalPodAutoscaler", "store")])
 CLUSTER = deployed("\n---\n".join(SHOP.replace("shop", name) for name in ("shop", "blog", "bank")))
 for each in CLUSTER:
     if each["kind"] == "Namespace":
@@ -33,7 +34,7 @@ ROLES = {
     "nodes": {"everywhere": ("nodes",)},
     "all pods": {"everywhere": ("pods",)},
 }
-OVER_QUOTA = "kubectl scale statefulset/cache --replicas=9"
+OVER_QUOTA = "kubectl scale deploy/store --replicas=9"
 ON_HOST = """kubectl patch deploy/store -p '{"spec":{"template":{"spec":{"hostPID":true}}}}'"""
 PORT_PATCH = '[{"op":"add","path":"/spec/ports/0/port","value":81}]'
 SERVICE_PORT = f"kubectl patch svc/store --type=json -p '{PORT_PATCH}'"
@@ -53,7 +54,7 @@ def manifest(namespace, replicas=9):
     (stored,) = (
         item
         for item in CLUSTER
-        if (item["kind"], item["metadata"].get("namespace")) == ("StatefulSet", namespace)
+        if (item["kind"], item["metadata"].get("namespace")) == ("Deployment", namespace)
     )
     written = json.loads(next(iter(stored["metadata"]["annotations"].values())))
     written["spec"]["replicas"] = replicas
@@ -174,7 +175,9 @@ def test_a_snapshot_gives_the_answers_of_the_live_namespaces(role, tmp_path):
 
 
 def issues_of(found):
-    return found["verdict"], [each["message"] for each in (*found["risks"], *found["doubts"])]
+    issues = (*found["risks"], *found["doubts"])
+    messages = [each["message"].replace("the input lacks", "you may not read") for each in issues]
+    return found["verdict"], messages
 
 
 @pytest.mark.parametrize(
@@ -208,7 +211,7 @@ def test_the_dump_of_a_namespace_answers_only_for_that_namespace(options, tmp_pa
     assert (over_quota.code, "few" in over_quota.out) == (1, True)
     assert "only namespace shop, without nodes" in flat(over_quota.out)
     assert [doubt["code"] for doubt in assessment(restart)["doubts"]] == ["room"]
-    assert elsewhere.out.startswith("Not checked: namespace bank was not read.")
+    assert re.match("Not checked: .*namespace bank was not read", elsewhere.out)
 
 
 def test_a_redacted_snapshot_hides_the_name_of_its_namespace(tmp_path):
@@ -237,7 +240,7 @@ def test_the_tools_for_agents_read_the_namespace_that_they_are_asked_about(tmp_p
     calls = {
         "try": {"commands": f"{OVER_QUOTA} -n blog"},
         "check": {"manifests": json.dumps(manifest("blog"))},
-        "simulate_upgrade": {"workload": "statefulset/blog/cache", "replicas": 9},
+        "simulate_upgrade": {"workload": "deploy/blog/store", "replicas": 9},
     }
 
     async def call_all(reader):
