@@ -109,8 +109,10 @@ def advise(search: FixSearch) -> Fixes:
     cluster = search.problem.cluster
     if cluster is None or not _has_limited_rights(cluster.snapshot):
         return fixes
-    from kschedx.advice.rights import with_who_may_run
+    from kschedx.advice.rights import with_assumed_room, with_who_may_run
 
+    if cluster.snapshot.lacks_rest_of_cluster and search.problem.change is not None:
+        fixes = with_assumed_room(fixes, cluster.snapshot)
     return with_who_may_run(fixes, cluster.snapshot)
 
 

@@ -20,6 +20,7 @@ from kschedx.rows.row import Label, Row
 
 _ADMINISTRATOR: Final = "an administrator of the cluster"
 _FOR_CHECK: Final = Row(Label.ASK, f"{_ADMINISTRATOR}, who may run the check")
+_UNKNOWN_ROOM: Final = Row(Label.UNSURE, "whether the nodes have room for the new pods")
 _NODE_PROGRAMS: Final = ("ssh", "journalctl", "crictl", "systemctl")
 _NODE_VERBS: Final = ("cordon", "uncordon", "drain", "taint")
 _READING_VERBS: Final = ("get", "describe", "top", "logs", "events")
@@ -27,6 +28,21 @@ _READ_ONLY_KINDS: Final = ("resourcequota", "quota", "limitrange")
 """The kinds in a namespace that its roles may read, but not write."""
 _UNMODELLED_CLUSTER_KINDS: Final = ("clusterrole", "crd", "apiservice", "customresourcedefinition")
 """The beginnings of the names of kinds outside any namespace that kschedx does not read."""
+
+
+def with_assumed_room(fixes: Fixes, snapshot: Snapshot) -> Fixes:
+    """Say of each fix that starts pods that their room is unknown, and drop its assumed nodes."""
+
+    def adjusted(fix: Fix) -> Fix:
+        if fix.outcome is None:
+            return fix
+        has_doubt = any(row.label is Label.UNSURE and not row.is_detail for row in fix.rows)
+        if fix.outcome.ready and not has_doubt:
+            fix = fix.with_rows(_UNKNOWN_ROOM)
+        return fix.with_trial(best_nodes=()) if snapshot.has_unread_nodes else fix
+
+    items = tuple(map(adjusted, fixes.items))
+    return replace(fixes, items=items, avoid=tuple(map(adjusted, fixes.avoid)))
 
 
 def with_who_may_run(fixes: Fixes, snapshot: Snapshot) -> Fixes:

@@ -528,6 +528,9 @@ class Evidence(Record, dict=True):
 
 def evidence_without_autoscaler(scheduler: Scheduler, pod: Pod, cluster: ClusterView) -> Evidence:
     """Replay a pod that exists only in a what-if or a simulation, without any autoscaler."""
+    if cluster.snapshot.has_unread_nodes and pod.was_found_unschedulable:
+        # Assumed nodes cannot explain a real failure. The scheduler's own message can.
+        return Evidence(Attempt(cluster.view(pod), scheduler.name), cluster, was_replayed=False)
     attempt = scheduler.attempt(cluster.view(pod), cluster)
     what_if = WhatIf(fits_on=fits_once_recovered(attempt, cluster, scheduler))
     return Evidence(

@@ -26,6 +26,7 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.nodes.assumed_nodes import shown_node
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.printed_commands import delete_command
 from kschedx.model.cluster.workloads.ownership import ordinal_of
@@ -148,7 +149,8 @@ def _stuck_pod_edits(analysis: RolloutAnalysis) -> Iterator[Edits]:
         terminating.sort(key=lambda pod: pod.key)
         keys = tuple(pod.key for pod in terminating)
         finalizers = tuple(pod.metadata.finalizers for pod in terminating)
-        yield (EndDeletion(terminating[0].spec.node_name, keys, finalizers),)
+        node = shown_node(terminating[0].spec.node_name, analysis.worst_run.world.snapshot)
+        yield (EndDeletion(node, keys, finalizers),)
 
 
 def _delete_outdated_pod_after_script(

@@ -155,7 +155,10 @@ class ScriptRun(Scenario):
         mark_uncertain_new_pods(
             world, (owner for owner in affected if owner not in simulated.unfinished_workloads)
         )
-        set_aside_undecided(world)
+        # If a command waits in vain, a pod that may well get a node could be what it waits for.
+        waits_in_vain = any(end.awaited_in_vain for end in simulated.command_ends)
+        if not (waits_in_vain and world.snapshot.lacks_rest_of_cluster):
+            set_aside_undecided(world)
         return simulated
 
     def whole_simulation(self, part: Simulated) -> SimulatedScript:

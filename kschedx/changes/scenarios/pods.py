@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from kschedx.base.words import inflect, join_few_names
+from kschedx.model.cluster.nodes.assumed_nodes import shown_node
 from kschedx.model.cluster.status.health import fault_of
 from kschedx.model.cluster.wording.names import name_owner, relative_name
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, IN_PROGRESS
@@ -70,7 +71,7 @@ def describe_unready_pod(live: LivePod, world: World) -> str:
     The caller puts the pod's name in front, to get "web-0 is on n1, but does not start".
     """
     status = live.pod.status
-    on_node = f"is on {world.shown_node(live.node)}"
+    on_node = f"is on {shown_node(live.node, world.snapshot)}"
     if world.is_node_dead(live.node):
         return f"is not Ready, and {world.initial.why_node_is_dead(live.node)}"
     if not world.initial.has_pod(live) and (obstacle := world.cannot_start.get(live.uid)):

@@ -89,6 +89,8 @@ def outcome_with_victims(evidence: Evidence) -> Outcome | None:
 
 def preemption_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield rows on what preemption does for this one pod; none if no pods are in its way."""
+    if evidence.snapshot.has_unread_nodes:
+        return
     preemption = evidence.preemption
     if preemption is not None and preemption.verdict is PreemptionVerdict.WOULD_EVICT:
         names = name_pods((victim.pod.key for victim in preemption.victims), evidence)

@@ -20,6 +20,7 @@ from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import Node
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
+from kschedx.model.cluster.nodes.assumed_nodes import shown_node
 from kschedx.model.cluster.nodes.pools import pool_label
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.wording.references import ObjectName
@@ -103,7 +104,13 @@ class EndState(Record, dict=True):
             others_placed=tuple(self._other_pods_placed()),
             assumptions=tuple(self._assumptions()),
             not_checked=self._why_not_checked(),
-            nodes=tuple(dict.fromkeys(e.node for e in self._own_events if e.code == "bound")),
+            nodes=tuple(
+                dict.fromkeys(
+                    shown_node(e.node, self.world.snapshot)
+                    for e in self._own_events
+                    if e.code == "bound"
+                )
+            ),
             effects=self._effects(),
             preempted_pods=tuple(self._preempted_pods(evictions)),
             possible_victims=frozenset(

@@ -25,6 +25,7 @@ from kschedx.model.api.storage import PersistentVolume
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.webhooks import required_webhooks
 from kschedx.model.cluster.clock import Calendar, timestamps_of
+from kschedx.model.cluster.nodes.assumed_nodes import shown_node
 from kschedx.model.cluster.scheduling.placement import untolerated_taints
 from kschedx.model.cluster.status.readiness import is_dead, why_not_ready
 from kschedx.model.cluster.storage.attachments import (
@@ -150,7 +151,7 @@ class InitialState(Record, dict=True):
         node = self.cluster.nodes.get(name)
         reported_reason = node and why_not_ready(node.node)
         cause = CannotStart.NODE_REPORTS if reported_reason else CannotStart.NODE_IS_SILENT
-        return cause.of(name, reported_reason)
+        return cause.of(shown_node(name, self.snapshot), reported_reason)
 
     @cached_property
     def attached(self) -> Mapping[str, VolumeAttachmentState]:

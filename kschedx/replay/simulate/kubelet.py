@@ -206,7 +206,8 @@ def _failing_components(
     Each item is (what the pod needs, the failure, a clause for the user).
     """
     needs_plugin = not (live.pod.spec.host_network or live.node in world.new_nodes)
-    if needs_plugin and (failure := world.actors.network_failure(live.node)):
+    is_node_known = not world.snapshot.has_unread_nodes
+    if needs_plugin and is_node_known and (failure := world.actors.network_failure(live.node)):
         yield NeedKind.NETWORK, failure, CannotStart.NEEDS_NETWORK.of(live.node, failure.message)
     for driver in provisioners_of(live.pod, world.snapshot):
         if failure := unresolved_actor_failure(world, Need(NeedKind.VOLUME, driver), live.pod):

@@ -156,10 +156,6 @@ class World(WorldState):
         is_quiet = self.event_queue.has_only_client_events
         return is_quiet and self.queue.next_event_at(self.pods_changed_at) is None
 
-    def shown_node(self, name: str) -> str:
-        """Return a node's name for a sentence about a pod: "its node" if the nodes are unread."""
-        return "its node" if name and self.snapshot.has_unread_nodes else name
-
     # Pods
 
     def enqueue(self, live: LivePod) -> None:

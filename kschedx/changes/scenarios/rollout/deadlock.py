@@ -22,6 +22,7 @@ from kschedx.changes.scenarios.rollout.report import Competitor, KeyEvent, NewPo
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.cluster.admission.quotas import REPLICA_SETS, QuotaRefusal
 from kschedx.model.cluster.clock import format_duration, format_roughly
+from kschedx.model.cluster.nodes.assumed_nodes import shown_node
 from kschedx.model.cluster.nodes.daemon_pods import target_node_of
 from kschedx.model.cluster.storage.attachments import AttachedElsewhere
 from kschedx.model.cluster.wording.names import describe_outranking, name_owner, relative_name
@@ -388,7 +389,7 @@ class DeadlockCause(Record, dict=True):
     def _describe(self, event: SimulationEvent, stuck: LivePod) -> str:
         """Describe an event, such as "db-0 is deleted on n1"; empty if the timeline omits it."""
         live = event.pod
-        node = self.rollout.world.shown_node(event.node)
+        node = shown_node(event.node, self.rollout.world.snapshot)
         is_of_workload = event.workload == self.rollout.owner
         match event.code:
             case "deleted" if is_of_workload and event.node:

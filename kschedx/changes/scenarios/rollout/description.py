@@ -25,6 +25,7 @@ from kschedx.diagnosis.autoscaling.simulated import describe_not_checked, why_no
 from kschedx.model.api.quantity import CPU, MEMORY, show_amount
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.clock import Seconds, format_roughly, format_time
+from kschedx.model.cluster.nodes.assumed_nodes import shown_node
 from kschedx.model.cluster.scheduling.accounting import Amounts
 from kschedx.model.cluster.wording.names import relative_name
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -335,9 +336,8 @@ class _Description:
         if live.terminating:
             return f"is never removed: {self.world.initial.why_node_is_dead(live.node)}"
         if obstacle := self.world.cannot_start.get(live.uid):
-            return (
-                f"{obstacle.verb_phrase} on {self.world.shown_node(live.node)}: {obstacle.clause}"
-            )
+            node = shown_node(live.node, self.world.snapshot)
+            return f"{obstacle.verb_phrase} on {node}: {obstacle.clause}"
         if volumes := self.rollout.blocking_volumes(live):
             return f"cannot start on {live.node}: {volumes[0].sentence(self.owner.namespace)}"
         return "does not become Ready"
@@ -380,7 +380,8 @@ class _Description:
         held_by = competitors
         waits_for = "room" if competitors else "a node"
         if live.terminating:
-            waits_for = f"the kubelet of {self.world.shown_node(live.node)}, which does not respond"
+            node = shown_node(live.node, self.world.snapshot)
+            waits_for = f"the kubelet of {node}, which does not respond"
         elif live.node:
             waits_for = "its containers to become Ready"
             if volumes := self.rollout.blocking_volumes(live):
@@ -446,7 +447,7 @@ class _Description:
         `retry_count` is the number of pending pods that the scheduler retries because of the event.
         """
         name = self._name(event.pod.key)
-        node = self.world.shown_node(event.node)
+        node = shown_node(event.node, self.world.snapshot)
         facts = event.facts
         match event.code:
             case "deleted":

@@ -21,6 +21,7 @@ from kschedx.model.api.selectors import (
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.scheduling.kubelet_features import features_needed_by_any
 from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE
+from kschedx.model.snapshot.snapshot import Snapshot
 
 USUAL_LABELS: Final[Mapping[str, tuple[str, ...]]] = {
     ZONE: ("zone-a", "zone-b", "zone-c"),
@@ -34,6 +35,11 @@ _Rule = tuple[str, str, tuple[str, ...]]
 """The key, operator and values of a selector's requirement."""
 LabelChoices = Mapping[str, Sequence[str]]
 """For each label key, the values that the label may have. This also describes a pool."""
+
+
+def shown_node(name: str, snapshot: Snapshot) -> str:
+    """Return a node's name for a sentence about a pod: "its node" if the nodes were not read."""
+    return "its node" if name and snapshot.has_unread_nodes else name
 
 
 def pools_selected_by(pods: Iterable[Pod]) -> list[LabelChoices]:
