@@ -35,8 +35,11 @@ def with_untested_ways_back(
     is the waiting pod, or the one that the workload would create.
     """
     ways_back = list(_ways_back(investigation, pod))
-    if not ways_back:
-        return list(candidates)
+    parts = investigation.culprit.reported_parts if investigation.culprit else ()
+    # Only the user knows whether a new claim should be created or dropped, so that advice stays.
+    lacks_claim = investigation.evidence.subject is None and any(part.volume for part in parts)
+    if lacks_claim or not ways_back:
+        return [*candidates, *ways_back]
     return [*ways_back, *(fix for fix in candidates if not _is_replaced(fix))]
 
 

@@ -47,6 +47,9 @@ class InCluster(FixContext):
     def describe(self, fix: Fix) -> Fix:
         if fix.outcome and self.scope.cluster.snapshot.lacks_rest_of_cluster:
             fix = fix.with_rows(_ASSUMES_ROOM)
+        if self.scope.cluster.snapshot.has_unread_nodes:  # no answer names an assumed node
+            outcome = fix.outcome and replace(fix.outcome, nodes=())
+            fix = fix.with_trial(outcome=outcome, best_nodes=(), lower_scoring_nodes=None)
         return describe_fix(fix, self.scope)
 
     def price_fix(self, fix: Fix) -> Fix:
