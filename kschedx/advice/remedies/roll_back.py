@@ -64,7 +64,7 @@ def rollback_fix(
     if undo.template == workload.template or not undo.template.spec.containers:
         return None  # the revisions differ only in fields that are not simulated
     edits = rollback_edits(undo, pod, workload, outcomes.cluster.snapshot)
-    if outcomes.cluster.lacks_nodes:
+    if outcomes.cluster.lacks_nodes and not outcomes.cluster.nodes:  # not even assumed ones
         return untested_rollback(edits)
     fix = outcomes.simulate_fix(Fix(edits), pod)
     if fix.trial.proof is Proof.FAILS:

@@ -15,7 +15,11 @@ from kschedx.base.words import join_all
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.diagnoses.scheduler.fits import may_lack_blocking_pods
 from kschedx.diagnosis.diagnoses.workloads.daemons import SelectsNoNode
-from kschedx.diagnosis.diagnoses.workloads.refusals import Refused, recorded_refusal
+from kschedx.diagnosis.diagnoses.workloads.refusals import (
+    PodSecurityViolated,
+    Refused,
+    recorded_refusal,
+)
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.history.change import Suspect
 from kschedx.diagnosis.history.culprit import Culprit
@@ -44,7 +48,7 @@ from kschedx.model.ecosystem.scheduler_advice import (
     rank_of,
 )
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of
+from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of, violations_in
 
 _RULES_BY_REASON: Final = {
     "free ports": RuleKind.HOST_PORT,
@@ -136,7 +140,9 @@ def _test_for(evidence: Evidence, diagnosis: Diagnosis) -> Callable[[_Difference
         if evidence.subject.state.has_certain_refusal or not isinstance(diagnosis, Refused):
             return None
         report = recorded_refusal(evidence)
-        return (lambda difference: _causes_refusal(difference, report)) if report else None
+        is_violation = isinstance(diagnosis, PodSecurityViolated)
+        test = _causes_violation if is_violation else _names_missing_object
+        return (lambda difference: test(difference, report)) if report else None
 
     recorded = evidence.recorded_message
     fits_unread_pods = evidence.attempt.best_nodes and may_lack_blocking_pods(evidence)
@@ -186,26 +192,34 @@ def _can_have_closed_own_nodes(
     return recorded.is_pinned or reason.nodes >= len(own_nodes)
 
 
-def _causes_refusal(difference: _Difference, report: ReportedMessage) -> bool:
-    """Return whether a part has brought in the name or the setting that a controller reports."""
+def _names_missing_object(difference: _Difference, report: ReportedMessage) -> bool:
+    """Return whether a part has brought in the name of an object that is reported missing."""
     snapshot = difference.cluster.snapshot
     now = difference.change.workload
     earlier = difference.change.workload_without([difference.part])
-    if level := SecurityLevel.reported_in(report.text, Release()):
-        working = difference.change.workload_without(difference.change.parts)
-        at_first, old, new = (traits_of(each, snapshot) for each in (working, earlier, now))
-        if at_first is None or old is None or new is None:
-            return False
-        if level.rules_violated_by(at_first):
-            return False  # the last revision would be refused too, so the level is what is new
-        violated_before = level.rules_violated_by(old)
-        return any(
-            rule not in violated_before and rule.reason in report.text
-            for rule in level.rules_violated_by(new)
-        )
     refusal = refusal_in(report)
     old_name, new_name = (
         names_by_refusal_code(workload.template.spec, workload, snapshot).get(refusal.code)
         for workload in (earlier, now)
     )
     return bool(new_name) and old_name != new_name == refusal.object_name
+
+
+def _causes_violation(difference: _Difference, report: ReportedMessage) -> bool:
+    """Return whether a part has brought in a setting that Pod Security objects to."""
+    # A snapshot file keeps neither the level nor the settings. Every level includes baseline.
+    server = Release()
+    level = SecurityLevel.reported_in(report.text, server) or SecurityLevel(
+        "baseline", server.minor
+    )
+    change = difference.change
+    versions = (change.workload_without(parts) for parts in (change.parts, [difference.part], []))
+    working, old, new = (traits_of(each, difference.cluster.snapshot) for each in versions)
+    if working is None or old is None or new is None:
+        return False
+    if level.rules_violated_by(working):
+        return False  # the last revision would be refused too, so the level is what is new
+    violated_before = level.rules_violated_by(old)
+    added = [rule for rule in level.rules_violated_by(new) if rule not in violated_before]
+    reported = violations_in(report.text)
+    return any(not reported or rule.reason in reported for rule in added)
