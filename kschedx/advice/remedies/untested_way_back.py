@@ -40,6 +40,8 @@ def with_untested_ways_back(
     lacks_claim = investigation.evidence.subject is None and any(part.volume for part in parts)
     if lacks_claim or not ways_back:
         return [*candidates, *ways_back]
+    if investigation.evidence.snapshot.lacks_rest_of_cluster:  # the user cannot save more
+        candidates = [fix for fix in candidates if not fix.asks_for_more_input]
     return [*ways_back, *(fix for fix in candidates if not _is_replaced(fix))]
 
 

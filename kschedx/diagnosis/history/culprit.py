@@ -49,7 +49,6 @@ _MAX_REPLAYS: Final = 12
 """The most suspects that are tested one by one. If there are more, none is blamed."""
 _HARMLESS_FOR_SECONDS: Final = 86400
 """Another workload's change is not blamed if it came this long before the workload's own."""
-_POD_FITS: Final = "the pod fits"
 
 
 class Culprit(Record):
@@ -169,7 +168,13 @@ def culprit_of(
         return culprit
     suspects = culprit.suspects if culprit else ()
     is_proven = any(suspect.change.suffices for suspect in (*suspects, displacement))
-    return Culprit(suspects, _POD_FITS if is_proven else "", displacement)
+    return Culprit(suspects, _pod_fits(evidence) if is_proven else "", displacement)
+
+
+def _pod_fits(evidence: Evidence) -> str:
+    """Return what a replay has shown. It cannot promise room that unread pods may hold."""
+    lacks_pods = evidence.snapshot.lacks_rest_of_cluster
+    return "the pod fits, if other namespaces leave room" if lacks_pods else "the pod fits"
 
 
 def _trial_for(evidence: Evidence) -> UndoTrial | None:
@@ -220,7 +225,7 @@ def _search_culprit(
             own_growth = replace(growth, is_own_workload=True).with_change(suffices=True)
             return Culprit((own_growth,), "it has all its pods")
 
-    result = _POD_FITS if isinstance(trial, FitTrial) else "the pod is admitted"
+    result = _pod_fits(evidence) if isinstance(trial, FitTrial) else "the pod is admitted"
     return Culprit(blamed, result) if blamed else None
 
 

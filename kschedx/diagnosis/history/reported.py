@@ -26,6 +26,7 @@ from kschedx.diagnosis.history.culprit import Culprit
 from kschedx.diagnosis.history.template_words import describe_part
 from kschedx.diagnosis.obstacles.in_cluster import ObstacleSearch
 from kschedx.diagnosis.reported.recorded import RecordedMessage, RecordedReason
+from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.pod_fields import RuleKind
 from kschedx.model.api.release import Release
@@ -145,8 +146,8 @@ def _test_for(evidence: Evidence, diagnosis: Diagnosis) -> Callable[[_Difference
         return (lambda difference: test(difference, report)) if report else None
 
     recorded = evidence.recorded_message
-    fits_unread_pods = evidence.attempt.best_nodes and may_lack_blocking_pods(evidence)
-    if recorded is None or (evidence.was_replayed and not fits_unread_pods):
+    seems_to_fit = evidence.attempt.best_nodes and may_lack_blocking_pods(evidence)
+    if recorded is None or not (evidence.situation is Situation.NOT_CHECKED or seems_to_fit):
         return None
     return lambda difference: any(
         _causes_reason(difference, reason, recorded) for reason in recorded.ranked_reasons
@@ -157,24 +158,23 @@ def _causes_reason(
     difference: _Difference, reason: RecordedReason, recorded: RecordedMessage
 ) -> bool:
     """Return whether a part can have brought one reason into the scheduler's message."""
-    text = reason.text
-    if text.startswith("Insufficient "):
-        return text.removeprefix("Insufficient ") in difference.raised_requests
-    if claim := re.search(r'persistentvolumeclaim "(\S+)"', text):
+    if reason.text.startswith("Insufficient "):
+        return reason.text.removeprefix("Insufficient ") in difference.raised_requests
+    if claim := re.search(r'persistentvolumeclaim "(\S+)"', reason.text):
         key = f"{difference.change.workload.namespace}/{claim[1]}"
         exists_now = key in difference.cluster.snapshot.all(PersistentVolumeClaim)
         is_new = any(rule.key == claim[1] for rule in difference.gained(RuleKind.CLAIM))
         return is_new and not exists_now
     for pattern, kind in _RULES_BY_REASON.items():
-        if re.search(pattern, text):
+        if re.search(pattern, reason.text):
             return bool(difference.gained(kind))
 
     if not _can_have_closed_own_nodes(reason, recorded, difference):
         return False
-    if taint := re.search(_TAINT_REASON, text):
+    if taint := re.search(_TAINT_REASON, reason.text):
         lost = difference.lost_tolerations
         return bool(lost & {taint["key"], ""} if taint["key"] else lost)
-    return bool(re.search(SELECTOR_REASON, text) and difference.gained(*NODE_RULES))
+    return bool(re.search(SELECTOR_REASON, reason.text) and difference.gained(*NODE_RULES))
 
 
 def _can_have_closed_own_nodes(
