@@ -49,6 +49,7 @@ SNAPSHOTS = {
     "c8b82829/revisions.json": ("c8b82829/revisions.json", 1),
     "2d5d63e13/policies.json": ("2d5d63e13/policies.json", 0),
     "a376556bf/links.json": ("a376556bf/links.json", 0),
+    "770f232b8/namespaces.json": ("770f232b8/namespaces.json", 0),
 }
 
 
@@ -272,3 +273,15 @@ def test_links_of_an_old_snapshot_are_read(
     risks = json.loads(capsys.readouterr().out)["assessment"]["risks"]
     messages = " ".join(risk["message"] for risk in risks if risk["code"] == "broken-link")
     assert [name for name in objects if name not in messages] == []
+
+
+@pytest.mark.parametrize(("namespace", "verdict"), [("blog", "stuck"), ("bank", "not-checked")])
+def test_an_old_snapshot_says_which_namespaces_it_has(
+    namespace: str, verdict: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file = str(FOLDER / "770f232b8" / "namespaces.json")
+    command = f"kubectl -n {namespace} scale deploy/store --replicas=9"
+
+    run(["try", "-f", file, "--no-fixes", "-o", "json", command])
+
+    assert json.loads(capsys.readouterr().out)["assessment"]["verdict"] == verdict
