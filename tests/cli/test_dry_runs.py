@@ -229,6 +229,15 @@ def test_a_message_is_classified_before_it_is_masked(answer, word, message, verd
     assert screen.startswith(verdict)
 
 
+def test_no_field_is_blamed_if_the_user_may_not_write_the_object(answer):
+    denied = 403, 'User "ci" cannot patch resource "deployments"'
+
+    screen, _ = answer(apply(web(args=["new"])), deployments=denied)
+
+    assert screen.startswith("Refused")
+    assert ("Cause" in screen, "What to do" in screen) == (False, False), screen
+
+
 @pytest.mark.parametrize("value", [b"STORED-0815", b"abc", b"a", bytes(range(200, 230))])
 def test_the_stored_value_of_a_secret_is_masked(answer, value):
     stored = b64encode(value).decode()

@@ -36,7 +36,7 @@ CHANGES = {
     "kubectl -n shop scale deploy/web --replicas=1": [("ok", [])] * 2,
     "kubectl -n shop scale deploy/web --replicas=4": [("stuck", [])] * 2,
     patch(hostPID=True): [("stuck", [])] * 2,
-    TYPO: [("not-checked", ["placement"]), ("stuck", [])],
+    TYPO: [("not-checked", ["placement", "room"]), ("stuck", [])],
 }
 WORKLOAD = web(2, "100m", nodeSelector={"pool": "apps"})
 

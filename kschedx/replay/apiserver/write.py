@@ -36,6 +36,8 @@ class DryRunResult(Record):
     warnings: tuple[str, ...] = ()
     pod_refusal: str = ""
     """A clause on why the server refuses the workload's pod; else empty."""
+    lacks_right: bool = False
+    """Whether the user may not send the write at all, whatever its fields are."""
     server_message: str = ""
     """The server's own words if it refuses the object or its pod; else empty."""
     pod_codes: frozenset[str] = frozenset()

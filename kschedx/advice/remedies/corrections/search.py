@@ -88,8 +88,10 @@ def corrections_for(
 
     With `only_mistakes`, parts that may be deliberate are not blamed.
     """
-    search = _Search(BlameSearch(change, issue))
     result = CorrectionResult()
+    if issue.code is RiskCode.REFUSED and _lacks_right(issue, change):
+        return result  # the user who may not write the object has made no mistake in it
+    search = _Search(BlameSearch(change, issue))
     with Allowance(SearchKind.BLAME) as allowance:
         item_count = len(change.parts) + len(change.result.assessment.issues)
         charge_ahead(Units.FIELD_CHECKED * item_count)
@@ -97,6 +99,14 @@ def corrections_for(
         for result in search.results(only_mistakes=only_mistakes):  # noqa: B007
             continue
     return replace(result, is_cut_short=allowance.ran_out)
+
+
+def _lacks_right(issue: Issue, change: CorrectableChange) -> bool:
+    """Return whether the API server has denied the user the right to write an object at all."""
+    parts = (
+        part for part in change.parts if not issue.objects or part.object_name in issue.objects
+    )
+    return any(part.write.dry_run.lacks_right for part in parts)
 
 
 class _Search(Record):

@@ -269,7 +269,8 @@ def with_dry_run_answer(
         doubt = f'it refuses a variable that may still be filled in: "{reply.message}"'
     elif refusal:
         invalid = InvalidField("", refusal, fault=ValidationFault.VALUE)
-        result = replace(result, server_message=reply.message)
+        lacks_right = reply.message_matches(r"cannot \w+ resource")
+        result = replace(result, server_message=reply.message, lacks_right=lacks_right)
         return replace(write, validation=write.validation.with_problems([invalid]), dry_run=result)
     return replace(write, dry_run=replace(result, doubt=doubt))
 
