@@ -166,11 +166,11 @@ class ManifestBuilder(SnapshotBuilder):
         self._add_document(version, kind.kind, whole, source, item.name)
         if isinstance(item, ServiceAccount):  # Only its name matters, even if it is a hook.
             self.accounts.append(ServiceAccount.named(item.name, item.namespace or self._namespace))
+            return
         # These kinds are kept in `documents`, but do not become objects of the snapshot.
         if isinstance(
             item,
-            ServiceAccount
-            | ValidatingWebhookConfiguration
+            ValidatingWebhookConfiguration
             | MutatingWebhookConfiguration
             | ValidatingAdmissionPolicy
             | ValidatingAdmissionPolicyBinding,

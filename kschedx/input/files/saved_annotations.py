@@ -15,7 +15,6 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
 from kschedx.model.api.facts import NO_FACTS
-from kschedx.model.api.pod_links import PodLinks
 from kschedx.model.api.saved_facts import (
     FieldOwners,
     LastChange,
@@ -84,8 +83,19 @@ def _as_json(field: str, value_type: Any) -> _SavedFact:
     return _SavedFact(
         field,
         parse=lambda text: _decoder(value_type).decode(text),
-        format=lambda value: json.encode(value).decode(),
+        format=_format_json,
     )
+
+
+def _format_json(value: Any) -> str:
+    return json.encode(value).decode()
+
+
+def _parse_links(text: str) -> Any:
+    # Imported here, because only a snapshot file has this annotation.
+    from kschedx.model.api.pod_links import PodLinks
+
+    return _decoder(PodLinks).decode(text)
 
 
 @cache
@@ -137,7 +147,7 @@ SAVED_FACTS: Final[Mapping[str, _SavedFact]] = {
     "kschedx.io/last-change": _as_json("last_change", LastChange),
     "kschedx.io/scaler-status": _as_json("scaler_status", ScalerStatus),
     "kschedx.io/later-writes": _as_json("later_writes", tuple[ManagerWrite, ...]),
-    "kschedx.io/links": _as_json("links", PodLinks),
+    "kschedx.io/links": _SavedFact("links", _parse_links, _format_json),
 }
 """The facts by the keys of their annotations, in the order in which they are written."""
 SAVED_KEYS: Final = frozenset(SAVED_FACTS)

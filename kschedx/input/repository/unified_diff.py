@@ -1,6 +1,7 @@
 """Writes the edit of a file as a patch for `git apply`, with only the context that may be shown.
 
 git needs no line of context before a change. But it needs one after it, unless the file ends there.
+If that line is secret, an empty one stands in for it (`_HIDDEN_LINE`).
 """
 
 import re
@@ -15,6 +16,12 @@ from kschedx.input.repository.private_lines import Privacy, PrivateLines
 _MAX_CONTEXT_LINES: Final = 3
 _KEY_AND_WORD: Final = r"""(\s*(?:- )?["']?[\w./-]+["']?: +)[^\s,{}]+,?\s*"""
 """Matches a line with one key, whose value is one word. The group is all before the value."""
+_HIDDEN_LINE: Final = "\n\\ The next line is not shown\n"
+"""A line of context that matches nothing in the file.
+
+git takes any note after a backslash for "No newline at end of file". An empty line without its
+newline then counts as context, but is not compared. Upstream: git apply.c, apply_one_fragment.
+"""
 
 
 class _Change(NamedTuple):
@@ -48,8 +55,13 @@ def unified_diff(path: str, old: bytes, new: bytes, secret_values: Collection[st
         return private.privacy_of(index) if mask_secrets(line, secrets) == line else Privacy.SECRET
 
     shown: set[int] = set()
+    hidden: set[int] = set()
     for change in changes:
         needed = range(change.start, min(change.end + 1, len(old_lines)))
+        if change.end in needed and privacy_of(change.end) is Privacy.SECRET:
+            hidden.add(change.end)
+            # Added lines need the one before them, by which git finds their place.
+            needed = range(max(min(change.start, change.end - 1), 0), max(change.end, 1))
         if not needed and change.start == 1:  # git takes "after line 1" alone for the file's start
             needed = range(1)
         # A value that the fix replaces is one that the finding has shown already.
@@ -59,12 +71,12 @@ def unified_diff(path: str, old: bytes, new: bytes, secret_values: Collection[st
         shown.update(needed)
         before = range(change.start - 1, max(change.start - _MAX_CONTEXT_LINES, 0) - 1, -1)
         after = range(change.end + 1, min(change.end + _MAX_CONTEXT_LINES, len(old_lines)))
-        for indexes in (before, after):
+        for indexes in (before,) if change.end in hidden else (before, after):
             for index in indexes:
                 if privacy_of(index) is not Privacy.PUBLIC:
                     break
                 shown.add(index)
-    body = "".join(_hunks(old_lines, changes, shown))
+    body = "".join(_hunks(old_lines, changes, shown, hidden))
     return f"diff --git a/{path} b/{path}\n--- a/{path}\n+++ b/{path}\n{body}"
 
 
@@ -80,18 +92,28 @@ def _lines_with_new_value(change: _Change, lines: Sequence[str], secrets: set[st
     return indexes
 
 
-def _hunks(lines: Sequence[str], changes: Sequence[_Change], shown: set[int]) -> Iterator[str]:
-    """Yield a hunk for each run of the old lines whose indexes are in `shown`."""
+def _hunks(
+    lines: Sequence[str], changes: Sequence[_Change], shown: set[int], hidden: set[int]
+) -> Iterator[str]:
+    """Yield a hunk for each run of the old lines whose indexes are in `shown`.
+
+    `hidden` has the secret lines that follow a change. Each ends its hunk.
+    """
     added_before = {change.end: change.added for change in changes}
     removed = {index for change in changes for index in range(change.start, change.end)}
     # The index after the last line stands for the end of the file, where lines can be added too.
     places = shown | added_before.keys()
     growth = 0
-    for start in sorted(index for index in places if index - 1 not in places):
+    for start in sorted(
+        index for index in places if index - 1 not in places or index - 1 in hidden
+    ):
         body: list[str] = []
         index = start
         while index in places:
             body += (f"+{line}" for line in added_before.get(index, ()))
+            if index in hidden:
+                body.append(_HIDDEN_LINE)
+                break
             if index < len(lines):
                 body.append(f"{'-' if index in removed else ' '}{lines[index]}")
             index += 1

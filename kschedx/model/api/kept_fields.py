@@ -22,6 +22,25 @@ def is_kept_whole(cls: type, schema: Schema, path: Path) -> bool:
     return _keeps_all(types.type_info(cls), schema, path)
 
 
+def is_kept(cls: type, path: Path) -> bool:
+    """Return whether the typed form `cls` has the field at `path`, so that its absence is known."""
+    return "annotations" not in path and _has_field(types.type_info(cls), path)
+
+
+def _has_field(info: types.Type, path: Path) -> bool:
+    if not path:
+        return True
+    match info:
+        case types.UnionType(types=options):
+            return all(_has_field(option, path) for option in options)
+        case types.VarTupleType(item_type=item) | types.DictType(value_type=item):
+            return _has_field(item, path[1:])
+        case types.StructType(fields=fields):
+            named = (field for field in fields if field.encode_name == path[0])
+            return any(_has_field(field.type, path[1:]) for field in named)
+    return True
+
+
 def _keeps_all(info: types.Type, schema: Schema, path: Path) -> bool:
     match info:
         case types.UnionType(types=options):

@@ -4,7 +4,7 @@ The simulated API server first merges a manifest or an edit into the stored obje
 to validation as a `Proposal`, together with what is known of the previous version.
 """
 
-from typing import Self
+from typing import Any, Final, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.json_patch import as_document
@@ -13,7 +13,6 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload, runs_to_completion
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
-from kschedx.model.snapshot.admission.pod_links import with_edited_pod_links, with_pod_links
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.unread_fields import (
     volumes_in,
@@ -42,6 +41,21 @@ from kschedx.replay.apiserver.objects.documents import (
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.write import schema_in
+
+_UNLINKED_FIELDS: Final = frozenset(
+    (
+        "affinity",
+        "image",
+        "nodeSelector",
+        "ports",
+        "priorityClassName",
+        "resources",
+        "schedulerName",
+        "tolerations",
+        "topologySpreadConstraints",
+    )
+)
+"""The fields of a pod spec or a container that fixes often change, and `PodLinks` ignores."""
 
 
 class Proposal(Record, kw_only=True):
@@ -111,7 +125,7 @@ class Proposal(Record, kw_only=True):
             # A partial copy has brought the facts about its unread fields along.
             if self.known_fields is not Knowledge.SNAPSHOT_ONLY:
                 new = with_unread_fields(new, self.after.document)
-                new = with_pod_links(new, self.after.document)
+                new = _with_links(new, self.after.document)
             return replace(self, after=replace(self.after, typed_object=new))
         if isinstance(old, APPLIED_WORKLOADS):
             update = self._workload_update(old, cluster, release)
@@ -164,17 +178,22 @@ class Proposal(Record, kw_only=True):
             has_same_template = old_template == template_in(new, self.after.document)
             if has_same_template:
                 return new
-            return with_pod_links(with_unread_fields(new, self.after.document), self.after.document)
+            new = with_unread_fields(new, self.after.document)
+            keeps_links = self.known_fields is Knowledge.WHOLE and self._keeps_links(new)
+            return new if keeps_links else _with_links(new, self.after.document)
         if self.manifest is not None:
             # A fragment may leave out mounts, so the stored volumes then count as mounted.
             mounted = None if self.has_all_fields else volumes_in(new, self.before.document)
-            if self.has_all_fields:
-                new = with_pod_links(new, self.manifest)
-            else:
-                new = with_edited_pod_links(new, self.manifest)
+            new = _with_links(new, self.manifest, is_whole=self.has_all_fields)
             return with_unread_fields(new, self.manifest, mounted)
-        new = with_edited_pod_links(new, self.after.document)
+        if not self._keeps_links(new):
+            new = _with_links(new, self.after.document, is_whole=False)
         return with_edited_unread_fields(new, self.before.document, self.after.document)
+
+    def _keeps_links(self, item: Object) -> bool:
+        """Return whether the template changes only in fields that `PodLinks` does not read."""
+        old, new = (template_in(item, each.document) for each in (self.before, self.after))
+        return _linked_fields(old) == _linked_fields(new)
 
     @property
     def is_fully_compared(self) -> bool:
@@ -226,6 +245,31 @@ class Proposal(Record, kw_only=True):
         # If both have a change of the same field, that between the manifests wins.
         by_path = {change.path: change for change in all_changes}
         return tuple(by_path.values())
+
+
+def _linked_fields(template: Any) -> object:
+    """Return a pod template's annotations and spec, without the `_UNLINKED_FIELDS`."""
+
+    def linked(fields: Any) -> Any:
+        if not isinstance(fields, dict):
+            return fields
+        return {key: value for key, value in fields.items() if key not in _UNLINKED_FIELDS}
+
+    spec = linked(value_at(template, "spec"))
+    for key in ("initContainers", "containers"):
+        if isinstance(containers := value_at(spec, key), list):
+            spec[key] = list(map(linked, containers))
+    return value_at(template, "metadata.annotations"), spec
+
+
+def _with_links(item: Object, document: Value, *, is_whole: bool = True) -> Object:
+    """Return a written object with the links of its pods. `document` may have only some fields."""
+    if not template_in(item, document) or not (is_whole or item.metadata.facts.links):
+        return item
+    # Imported here, because most answers of `why` need no links.
+    from kschedx.model.snapshot.admission.pod_links import with_edited_pod_links, with_pod_links
+
+    return with_pod_links(item, document) if is_whole else with_edited_pod_links(item, document)
 
 
 def _spec_of(document: Value | None) -> Value | None:

@@ -220,12 +220,12 @@ PATCHED = {
     "JSON": json.dumps(parsed(WEB + BLOCK + PORT), indent=2),
     "an inline patch": {"web.yaml": WEB, "kustomization.yaml": OVERLAY},
     "values before": in_values(f"signing: {MARKER}\n{SELECTOR}"),
+    "a variable in the next line": WEB + PORT + FLOW,
+    "values in the next line": in_values(f"{SELECTOR}signing: {MARKER}\n"),
     "values further down": in_values(f"{SELECTOR}tolerations: []\nsigning: {MARKER}\n"),
 }
 NOT_PATCHED = {
-    "a variable in the next line": WEB + PORT + FLOW,
     "a variable in the same line": json.dumps(parsed(WEB + BLOCK + PORT)),
-    "values in the next line": in_values(f"{SELECTOR}signing: {MARKER}\n"),
 }
 
 

@@ -34,4 +34,4 @@ def test_git_makes_the_new_file_of_the_old_one():
         assert Path("a.yaml").read_bytes() == after, patch
         assert "qzmark" not in patch
         applied += 1
-    assert applied > 50
+    assert applied > 100

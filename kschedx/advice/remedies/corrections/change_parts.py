@@ -31,7 +31,7 @@ from kschedx.model.api.field_paths import (
     leaves_in,
     with_field,
 )
-from kschedx.model.api.kept_fields import completed, has_fields, is_kept_whole
+from kschedx.model.api.kept_fields import completed, has_fields, is_kept, is_kept_whole
 from kschedx.model.api.schema import Schema, Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.cluster.startup.existing_names import NamingField
@@ -121,6 +121,15 @@ class ChangePart(Record):
         return self.old_value is None and self.renamed is None
 
     @property
+    def may_hide_old_value(self) -> bool:
+        """Whether the part only looks like an addition, because a snapshot file lacks its field."""
+        write = self.write
+        is_partial = write.before.known_fields is Knowledge.SNAPSHOT_ONLY and not write.last_applied
+        if not (is_partial and self.is_addition) or self.is_unknown_field:
+            return False
+        return not is_kept(type(write.before.typed_object), self.path)
+
+    @property
     def is_typo(self) -> bool:
         """Whether the new value looks like a misspelling of the old one."""
         old = self.old_value
@@ -193,6 +202,8 @@ class ChangePart(Record):
 
         That is enough for a simulation, but the user must not be told to write it.
         """
+        if value is None:
+            return path == self.path and self.may_hide_old_value
         before = self.write.before
         is_old = value == (self.renamed.old if self.renamed else self.old_value)
         if not (is_old and has_fields(value) and before.known_fields is Knowledge.SNAPSHOT_ONLY):

@@ -153,7 +153,7 @@ def _only_differences(old: Any, new: Any) -> tuple[Any, Any]:
         return [item for item, _ in items], [item for _, item in items]
     if not (isinstance(old, dict) and isinstance(new, dict)):
         return old, new
-    kept = {*changed_keys(old, new), *ITEM_KEYS}
+    kept = {*changed_keys(old, new), *ITEM_KEYS, "port"}
     pairs = {key: _only_differences(old.get(key), new.get(key)) for key in kept}
     return (
         {key: pairs[key][0] for key in old if key in kept},

@@ -32,6 +32,7 @@ from kschedx.changes.verdicts.risk import Issue, RiskCode
 from kschedx.input.repository.plain_values import value_in
 from kschedx.model.api.field_paths import field_at, is_list_segment, resolve_path_keys
 from kschedx.model.api.json_patch import diff_documents
+from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.write import Write, manifests_in
@@ -77,7 +78,8 @@ class RequestEdit(Record):
         """The row that says where to write the values."""
         if self.manifest is None:
             name = without_api_group(self.write.name)
-            return Row(Label.NOTE, f"write this into your command for {name}")
+            fields = join_few_names(_field_names(self.values))
+            return Row(Label.NOTE, f"change {fields} of {name} in your own command, not after it")
         return self.diff.row
 
 
@@ -200,7 +202,10 @@ def _without_remarks(repairs: Sequence[Repair], earlier: Sequence[Repair]) -> li
 
 
 def _clauses(repairs: Sequence[Repair], result: ChangeResult) -> list[str]:
-    """Return the instructions for the repairs. Fields that get the same value share one."""
+    """Return the instructions for the repairs.
+
+    The fields of an object that get the same value share one, and so do objects with equal fields.
+    """
     clauses = list(dict.fromkeys(repair.action for repair in repairs if repair.action))
     values_by_text: dict[str, list[FieldValue]] = {}
     remarks: dict[str, str] = {}
@@ -209,21 +214,39 @@ def _clauses(repairs: Sequence[Repair], result: ChangeResult) -> list[str]:
             text = "" if value.value is None else str(value.value)
             values_by_text.setdefault(text, []).append(value)
             remarks.setdefault(text, repair.remark)
-    for text, values in values_by_text.items():
-        fields = join_few_names(list(dict.fromkeys(map(_field_name, values))))
-        names = dict.fromkeys(without_api_group(value.object) for value in values)
-        objects = join_few_names(list(map(str, names)))
+    for text, all_values in values_by_text.items():
         remark = f", {remarks[text]}," if remarks[text] else ""
-        back = " back" if all(is_earlier(value, result) for value in values) else ""
-        if text:
-            clauses.append(f"set {fields}{back} to {text}{remark} in {objects}")
-        else:
-            clauses.append(f"remove {fields} from {objects}")
+        for fields, values in _by_fields(all_values).items():
+            names = dict.fromkeys(without_api_group(value.object) for value in values)
+            objects = join_few_names(list(map(str, names)))
+            back = " back" if all(is_earlier(value, result) for value in values) else ""
+            if text:
+                clauses.append(f"set {fields}{back} to {text}{remark} in {objects}")
+            else:
+                clauses.append(f"remove {fields} from {objects}")
+            remark = ""
     return clauses
+
+
+def _by_fields(values: Sequence[FieldValue]) -> dict[str, list[FieldValue]]:
+    """Group the values of the objects in which the same fields change, by the fields' names."""
+    by_object: dict[ObjectName, list[FieldValue]] = {}
+    for value in values:
+        by_object.setdefault(value.object, []).append(value)
+    groups: dict[str, list[FieldValue]] = {}
+    for of_object in by_object.values():
+        groups.setdefault(join_few_names(_field_names(of_object)), []).extend(of_object)
+    return groups
+
+
+def _field_names(values: Sequence[FieldValue]) -> list[str]:
+    return list(dict.fromkeys(map(_field_name, values)))
 
 
 def _field_name(value: FieldValue) -> str:
     """Return the end of a field's path, such as "readinessProbe.httpGet.port"."""
     path = value.path[:-1] if is_list_segment(value.path[-1]) else value.path
+    if path[-1] == "name" and is_list_segment(path[-2]):  # alone, it would mean the object's name
+        return format_path(path[-3:])
     keys = takewhile(lambda key: not is_list_segment(key) and key != "spec", reversed(path))
     return ".".join(reversed(list(keys)))

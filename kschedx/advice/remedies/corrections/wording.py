@@ -99,6 +99,8 @@ class ReplacedPart(Record):
         if correction.path != part.path:
             return self._clause_for_other_key()
         if correction.value is None:
+            if part.may_hide_old_value:
+                return f"keep the earlier {part.field} of"
             return f"leave {_added_volumes(part) or part.field} out of"
         if correction.value == part.requoted_value:
             in_or_without = "in" if isinstance(correction.value, str) else "without"

@@ -21,6 +21,7 @@ from kschedx.changes.deploy.helm.revisions import ReleaseName, ReleaseRevision
 from kschedx.changes.deploy.helm.set_arguments import (
     Arguments,
     MayPrint,
+    key_text,
     ways_to_set,
     without_repeats,
 )
@@ -38,6 +39,8 @@ from kschedx.model.api.release import Release
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import Address
 
+_MAX_OTHER_NAMES: Final = 4
+"""How many defaults are tried for a field only because they have its value."""
 _MAX_RENDERINGS: Final = 10
 """The most guesses that are rendered to find the value for one field."""
 _RENDERING_ERRORS: Final = (KschedxError, UndecidedError, NotRenderedError)
@@ -129,7 +132,28 @@ class Upgrade(Record, dict=True):
         # There are up to three ways to set a key. Try the simplest way for every key first.
         guesses = (ways[rank] for rank in range(3) for ways in ways_per_key if rank < len(ways))
         # No argument may be needed, if those for an earlier field have set this field too.
-        return [(), *islice(guesses, _MAX_RENDERINGS)]
+        return [
+            (),
+            *islice(guesses, _MAX_RENDERINGS),
+            *self._last_guesses(name, address, goal, may_print),
+        ]
+
+    def _last_guesses(
+        self, name: ObjectName, address: Address, goal: Any, may_print: MayPrint
+    ) -> Iterator[Arguments]:
+        """Yield arguments for the defaults that equal a field, but have another name than it.
+
+        Those whose name has a word of the field's path come first, as probePort for tcpSocket.port.
+        """
+        current = value_in(self.manifests()[name], address)
+        wanted = value_in(goal, address)
+        if wanted is ABSENT or isinstance(current, bool) or not isinstance(current, str | int):
+            return
+        words = [segment.lower() for segment in address[-2:] if isinstance(segment, str)]
+        keys = [key for key in _keys_of(self.values, current) if key[-1] != address[-1]]
+        keys.sort(key=lambda key: not any(word in key_text(key).lower() for word in words))
+        for key in keys[:_MAX_OTHER_NAMES]:
+            yield from islice(ways_to_set(key, wanted, self.values, may_print), 1)
 
     def _renders_field_as_wanted(
         self, name: ObjectName, address: Address, goal: Any, arguments: Arguments
@@ -162,15 +186,17 @@ class Upgrade(Record, dict=True):
 
         Keys that are named like the field come first.
         """
-        keys = [
-            key
-            for key in scalar_addresses(values)
-            if format_scalar(value_in(values, key)) == format_scalar(scalar)
-        ]
-        # Among a chart's many defaults, an equal value may be chance, so the name must match too.
+        keys = _keys_of(values, scalar)
+        # Among a chart's many defaults, an equal value may be chance, so other names come last.
         if values is not self.given_values:
             keys = [key for key in keys if key[-1] == address[-1]]
         return sorted(keys, key=lambda key: key[-1] != address[-1])
+
+
+def _keys_of(values: Any, scalar: Any) -> list[Address]:
+    """Return the keys in `values` that have this value."""
+    text = format_scalar(scalar)
+    return [key for key in scalar_addresses(values) if format_scalar(value_in(values, key)) == text]
 
 
 def _settings_to_revert(key: Address, new_values: Any, old_values: Any) -> Sequence[NewValue]:

@@ -8,7 +8,6 @@ from collections.abc import Callable, Set
 from functools import cache
 
 from kschedx.base.record import replace
-from kschedx.changes.deploy.link_ends import typed_link_end
 from kschedx.changes.deploy.target import CHANGED
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Service
@@ -66,6 +65,8 @@ def _may_touch_link(write: Write, cluster: Snapshot) -> bool:
 
 def _is_same_link_end(write: Write, cluster: Snapshot) -> bool:
     """Return whether a written Ingress or the like is known to stay as it is."""
+    from kschedx.changes.deploy.link_ends import typed_link_end
+
     name = write.name
     kind = LINK_END_BY_NAME[name.kind]
     if not kind.is_read_from_cluster:  # the typed form of a plugin's policy lacks its rules

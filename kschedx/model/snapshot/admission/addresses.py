@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.model.api.pod_links import AddressForm, ServiceAddress
 from kschedx.model.api.schema import Value
@@ -26,18 +27,18 @@ _OWN_NAMESPACE: Final = "\x00"
 _UNKNOWN: Final = "\x01"
 """Stands for a part of a text that a shell, a template or the kubelet still fills in."""
 
-_REFERENCE: Final = re.compile(r"\$\$|\$\(([\w.-]+)\)")
-_PLACEHOLDER: Final = re.compile(r"""\$?\{\{?[^{}"']*\}+|\$\([^()]*\)|\$\w+|<[\w-]+>|%[sd]|\*""")
-_WORD: Final = re.compile(r"""[^\s"'`]+""")
-_USER: Final = re.compile(r"(://|^|[=,;])(?:(?!://).){0,500}@")
+_REFERENCE: Final = lazy_compile(r"\$\$|\$\(([\w.-]+)\)")
+_PLACEHOLDER: Final = lazy_compile(r"""\$?\{\{?[^{}"']*\}+|\$\([^()]*\)|\$\w+|<[\w-]+>|%[sd]|\*""")
+_WORD: Final = lazy_compile(r"""[^\s"'`]+""")
+_USER: Final = lazy_compile(r"(://|^|[=,;])(?:(?!://).){0,500}@")
 """Matches a user and a password, which may contain any character, up to their "@"."""
-_LIST_ITEM: Final = re.compile(r"[^,;|]+")
+_LIST_ITEM: Final = lazy_compile(r"[^,;|]+")
 _HOST_AND_PORT: Final = r"(?P<host>[\w.\x00\x01-]+)(?::(?P<port>[\w.\x01-]+))?"
-_URL: Final = re.compile(r"(?<![a-zA-Z0-9+])(?P<scheme>[a-zA-Z0-9+]+):/{2,3}" + _HOST_AND_PORT)
-_PLAIN_HOST: Final = re.compile(r"(?P<scheme>)(?<![\w.:/\x00\x01-])" + _HOST_AND_PORT)
+_URL: Final = lazy_compile(r"(?<![a-zA-Z0-9+])(?P<scheme>[a-zA-Z0-9+]+):/{2,3}" + _HOST_AND_PORT)
+_PLAIN_HOST: Final = lazy_compile(r"(?P<scheme>)(?<![\w.:/\x00\x01-])" + _HOST_AND_PORT)
 """Matches a host without a scheme, but no part of a path."""
-_DNS_LABEL: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
-_NOT_FOR_CONNECTIONS: Final = re.compile(
+_DNS_LABEL: Final = lazy_compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
+_NOT_FOR_CONNECTIONS: Final = lazy_compile(
     r"no[_-]?proxy|nonproxy|allowed|trusted|origins?\b|issuer|audience|dns[_-]?names"
     r"|alt[_-]?names|(\b|_)sans?\b",
     re.IGNORECASE,

@@ -4,11 +4,11 @@ A stored workload's links are read only when somebody asks. A simulated write re
 so the written object carries its links as a fact, and so does a workload in a snapshot file.
 """
 
-import re
 from collections.abc import Collection, Iterator
 from typing import Any, Final, TypeVar
 
 from kschedx.base.caching import cached_for_last
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod_links import PodLinks
@@ -22,7 +22,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 T = TypeVar("T", bound=Object)
 
-_NUMBER: Final = re.compile(r"(?:(?<![a-z0-9])|(?<=-p))(?<!\d\.)(\d{1,5})(?![a-z0-9]|\.\d)")
+_NUMBER: Final = lazy_compile(r"(?:(?<![a-z0-9])|(?<=-p))(?<!\d\.)(\d{1,5})(?![a-z0-9]|\.\d)")
 """Matches the number in :8080, PORT_8080 and -p8080, but none in a checksum or an IP address."""
 _SETTINGS_VOLUMES: Final = ("configMap", "secret")
 _SETTINGS_REFERENCES: Final = ("valueFrom.configMapKeyRef", "valueFrom.secretKeyRef")

@@ -5,7 +5,17 @@ import json
 import pytest
 import yaml
 
-from tests.changes.detection.links.app import LIVE, PORT, READY, TARGET, Case, added
+from kschedx.advice.remedies.corrections.object_patches import diff_of_values
+from kschedx.model.cluster.wording.references import ObjectName
+from tests.changes.detection.links.app import (
+    LIVE,
+    PORT,
+    READY,
+    TARGET,
+    Case,
+    added,
+    variable,
+)
 from tests.input.repository.trees import commit, git, needs_programs, write
 from tests.questions import ask
 
@@ -119,6 +129,18 @@ def chart_of(case):
     }
 
 
+@needs_programs
+def test_a_helm_command_gets_the_value_that_is_not_named_like_its_field(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    _, *cluster, _ = Case().commands(tmp_path)["try"]
+    write(chart_of(Case()))
+    script = "helm install store store -n shop --take-ownership --set port=9090"
+
+    fix = json.loads(ask("try", "-o", "json", *cluster, script).out)["fixes"][0]
+
+    assert "--set target=http" in json.dumps(fix)
+
+
 OVERLAY = "resources: [../base]\n"
 MOVING_PATCH = """\
 patches:
@@ -173,6 +195,54 @@ spec:
 
     assert fix["action"] == "Set port to web in PodMonitor shop/store"
     assert "hunter2" not in json.dumps(fix)
+
+
+def test_a_snapshot_that_lacks_the_variables_does_not_suggest_to_drop_them(tmp_path):
+    case = Case(before=[variable("SELF", "http://store.shop.svc:80")])
+    _, *cluster, _ = case.commands(tmp_path)["try"]
+    saved = str(tmp_path / "saved.json")
+    ask("snapshot", *cluster, saved)
+    edit = "kubectl set env deploy/store -n shop SELF=http://store.shop.svc:81"
+
+    fixes = json.loads(ask("try", "-o", "json", "-f", saved, edit).out)["fixes"]
+
+    assert fixes[-1]["action"] == "Keep the earlier containers[main].env of Deployment shop/store"
+
+
+def test_each_field_is_named_with_its_object(tmp_path):
+    action = fixes_of(Case(PORT), tmp_path)[0]["action"]
+
+    assert "livenessProbe.httpGet.port to http, the name of that port, in Deployment" in action
+    assert "set targetPort to http in Service shop/store" in action
+
+
+def test_a_command_without_a_manifest_is_told_which_fields_to_change(tmp_path):
+    _, *cluster, _ = Case().commands(tmp_path)["try"]
+    patch = [{"op": "replace", "path": "/spec/ports/0/targetPort", "value": 8008}]
+    edit = f"{PATCH} --type=json -p '{json.dumps(patch)}'"
+
+    fix = json.loads(ask("try", "-o", "json", *cluster, edit).out)["fixes"][0]
+
+    assert shown(fix, "Note") == [
+        "change targetPort of Service shop/store in your own command, not after it"
+    ]
+
+
+def test_the_diff_of_a_port_without_a_name_shows_its_number():
+    old, new = ({"ports": [{"port": 80, **target}]} for target in ({}, {"targetPort": 81}))
+
+    diff = diff_of_values(ObjectName("Service", "shop", "store"), old, new)
+
+    assert diff.lines[1:] == ("- - {port: 80}", "+ - {port: 80, targetPort: 81}")
+
+
+def test_neither_an_account_nor_an_end_of_a_link_is_called_unread(tmp_path):
+    account = "apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: other, namespace: shop}"
+
+    answer = ask(*Case(added(account)).commands(tmp_path)["no cluster"], "--details")
+
+    assert "OK" in answer.out
+    assert "does not read: 1 Role\n" in answer.out + answer.err
 
 
 def test_simulate_upgrade_gives_the_repair_in_words(tmp_path):
