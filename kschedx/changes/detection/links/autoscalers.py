@@ -274,11 +274,11 @@ def explain_missing_request(old: Link | None, new: Link, change: LinkedChange) -
     key = new.key
     assert isinstance(key, _RequestKey)
     scaler = _scaler_in(change.after, key.scaler)
-    workload = scaler and _workload_of(scaler, change.after)
     assert scaler is not None
+    workload = _workload_of(scaler, change.after)
     assert workload is not None
     before = _scaler_in(change.before, key.scaler)
-    old_workload = before and _workload_of(before, change.before)
+    old_workload = _workload_of(before, change.before) if before else None
     # A workload that was off or had another name may have lacked the request all along.
     had_target = before is not None and key.target in _targets_of(before, change.before)
     if had_target and old_workload and _lacking(_next_pod(old_workload, change.before), key.target):
