@@ -36,8 +36,7 @@ def with_assumed_room(fixes: Fixes, snapshot: Snapshot) -> Fixes:
     def adjusted(fix: Fix) -> Fix:
         if fix.outcome is None:
             return fix
-        has_doubt = any(row.label is Label.UNSURE and not row.is_detail for row in fix.rows)
-        if fix.outcome.ready and not has_doubt:
+        if fix.outcome.ready and not _shows_row(fix, Label.UNSURE):
             fix = fix.with_rows(_UNKNOWN_ROOM)
         return fix.with_trial(best_nodes=()) if snapshot.has_unread_nodes else fix
 
@@ -55,13 +54,17 @@ def with_who_may_run(fixes: Fixes, snapshot: Snapshot) -> Fixes:
 
 
 def _with_ask_row(fix: Fix, namespaces: Collection[str]) -> Fix:
-    if any(row.label is Label.ASK and not row.is_detail for row in fix.rows):
+    if _shows_row(fix, Label.ASK):
         return fix
     if _need_more_rights(fix.commands, namespaces):
         return fix.with_rows(Row(Label.ASK, _ADMINISTRATOR))
     if _need_more_rights(fix.confirm_commands, namespaces):
         return fix.with_rows(_FOR_CHECK)
     return fix
+
+
+def _shows_row(fix: Fix, label: Label) -> bool:
+    return any(row.label is label and not row.is_detail for row in fix.rows)
 
 
 def _need_more_rights(commands: Iterable[CommandLine], namespaces: Collection[str]) -> bool:

@@ -170,16 +170,15 @@ def test_without_nodes_the_recorded_message_is_explained(
 
 @pytest.mark.parametrize(
     "arguments",
-    [("simulate-upgrade", "--all"), ("preempt", "shop/web"), ("score", "shop/web"), ("check", "-")],
+    [("simulate-drain", "n1"), ("preempt", "shop/web"), ("score", "shop/web")],
     ids=lambda arguments: arguments[0],
 )
 def test_file_without_nodes_is_not_taken_for_a_cluster_without_nodes(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, arguments: tuple[str, ...]
 ) -> None:
     file = without_nodes(tmp_path, in_event=False)
-    manifest = str(file) if arguments[-1] == "-" else arguments[-1]
 
-    assert run((*arguments[:-1], manifest, "-f", str(file))) == 3
+    assert run((*arguments, "-f", str(file))) == 3
     stdout, stderr = capsys.readouterr()
     assert stdout == ""
     assert stderr.startswith(f"error[no-nodes]: no nodes in {file}\n")

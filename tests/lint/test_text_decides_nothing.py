@@ -54,7 +54,7 @@ FOR_DISPLAY = {
     "advice/kubectl/diffs.py: with_each_diff_once",
     "advice/remedies/corrections/wording.py: _describe_replacements",
     "advice/remedies/diagnosis_steps/scheduler/usual_steps.py: usual_steps",
-    "advice/rights.py: _with_ask_row",
+    "advice/rights.py: _shows_row",
     "advice/wording/fixes.py: _describe_edits",
     "advice/wording/fixes.py: _edit_rows",
     "advice/wording/fixes.py: _states_result",

@@ -11,6 +11,7 @@ from mcp import Client
 from kschedx.cli.agents.mcp_tools import create_server
 from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.sources.rereading import Rereader
+from kschedx.input.live.client import HttpResponse
 from tests.questions import ask
 from tests.replay.simulate.clusters import daemon_set, deployment, node, pod, stateful_set
 from tests.screens import flat
@@ -84,11 +85,11 @@ def with_held_pod():
     return items
 
 
-def tenant(items, **rights):
+def tenant(items, server=TenantServer, **rights):
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default"}}
     account = stored("ServiceAccount", "default")
     nodes = [node(name, labels={"pool": "apps"}) for name in NODES]
-    return TenantServer([namespace, account, *nodes, *copy.deepcopy(items)], ("default",), **rights)
+    return server([namespace, account, *nodes, *copy.deepcopy(items)], ("default",), **rights)
 
 
 def tried(folder, items, command, *options, **rights):
@@ -266,6 +267,34 @@ def test_readable_nodes_decide_selectors_and_sizes_but_not_room(tmp_path, items,
     found, doubts = assessment(tmp_path, items, command, everywhere=("nodes",))
 
     assert (found, doubts) == (verdict, {"room"} if verdict == "not-checked" else set())
+
+
+class JudgingTenantServer(TenantServer):
+    """Refuses each dry run, as a policy outside the namespace would."""
+
+    def get(self, path, **options):
+        if path == "/apis/apps/v1":
+            resources = [{"kind": "Deployment", "name": "deployments", "namespaced": True}]
+            return HttpResponse(
+                200, {}, json.dumps({"kind": "APIResourceList", "resources": resources}).encode()
+            )
+        if path.endswith("/deployments/web"):
+            return HttpResponse(200, {}, json.dumps(web()[0]).encode())
+        return super().get(path, **options)
+
+    def dry_run(self, method, path, body, query):
+        message = 'admission webhook "policy.example.com" denied the request: no such tag'
+        return HttpResponse(400, {}, json.dumps({"kind": "Status", "message": message}).encode())
+
+
+def test_dry_run_decides_what_a_policy_outside_the_namespace_refuses(tmp_path):
+    server = tenant(web(), JudgingTenantServer)
+    command = ["kubectl", "set", "image", "deploy/web", "*=web:2"]
+
+    answer = server.ask(tmp_path, "try", "--dry-run=server", *command, namespace="default")
+
+    assert answer.out.startswith("Refused")
+    assert "policy.example.com" in flat(answer.out)
 
 
 def dump(folder, *items):
