@@ -57,7 +57,6 @@ FOR_DISPLAY = {
     "advice/rights.py: _shows_row",
     "advice/wording/fixes.py: _describe_edits",
     "advice/wording/fixes.py: _edit_rows",
-    "advice/wording/fixes.py: _states_result",
     "answers/manifests/check_repository.py: _merge_findings",
     "answers/manifests/finding_places.py: FindingPlaces._locate_fix",
     "answers/nodes/fragile.py: doubt_rows",
