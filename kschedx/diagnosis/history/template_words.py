@@ -35,8 +35,9 @@ _NAMED_ITEMS: Final[Mapping[Path, str]] = {
     ("containers",): "container",
     ("initContainers",): "init container",
 }
+SECURITY_CHANGE: Final = "changed its security settings"
 _UNREAD_CHANGES: Final = {
-    "security_traits": "changed its security settings",
+    "security_traits": SECURITY_CHANGE,
     "requirements": "changed which ConfigMaps and Secrets it needs",
     "start_settings": "changed the settings with which its containers start",
 }

@@ -17,6 +17,7 @@ from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.history.period import Period, runs_as_revisions
 from kschedx.diagnosis.history.template_words import (
+    SECURITY_CHANGE,
     describe_changes,
     is_request_change,
     likeliest_change,
@@ -184,6 +185,10 @@ class WorkloadChanges(Record):
         changes = template_changes(old, new)
         if not blamed and self._changes_security(earlier, workload, evidence):
             changes = changes_since(earlier, workload, snapshot)
+            if runs:  # a Job that stands for a revision is compared without its labels
+                changes = tuple(each for each in changes if not each.path.startswith("labels."))
+            if runs and all(change.path.endswith(".image") for change in changes):
+                blamed = SECURITY_CHANGE  # a snapshot file does not show which setting it was
         # Most revisions change an image, which does not decide whether a pod fits.
         changes = tuple(change for change in changes if not change.path.endswith(".image"))
         if not (blamed or changes):
