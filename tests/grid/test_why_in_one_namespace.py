@@ -70,7 +70,8 @@ def test_the_changed_field_is_named_and_taken_back_with_real_values(name, tmp_pa
     ways_back = [fix for fix in fixes if re.search("back|(?i:remove the)", fix)]
     assert ways_back, fixes
     for fix in ways_back:
-        assert "(not simulated)" in fix
+        # Admission needs no nodes, so that much can be simulated.
+        assert "(not simulated)" in fix or "the API server accepts its pods (simulated)" in fix
         assert " Run kubectl " in fix
     assert not re.search(r"[A-Z]+_(AMOUNT|LIMIT|VALUE)", " ".join(fixes))
 
@@ -82,7 +83,7 @@ def test_a_change_outside_the_namespace_is_not_blamed_on_the_revision(fault, tmp
     head, fixes = why(cell, namespace_of(cell), tmp_path)
 
     assert "Changed" not in head
-    assert "rollout undo" not in " ".join(fixes)
+    assert not re.search("rollout undo|LOWER_AMOUNT", " ".join(fixes))
 
 
 @pytest.mark.parametrize(
@@ -166,6 +167,17 @@ def test_a_refusal_gets_the_first_fix_that_it_gets_with_all_rights(name, tmp_pat
 
     assert fixes[0].partition(" Run ")[2] == with_all_rights[0].partition(" Run ")[2]
     assert "assumes that the nodes have room" in fixes[0]
+
+
+def test_a_snapshot_blames_the_security_settings_of_a_cron_job(tmp_path):
+    cell = cell_named("pod-security.cronjob")
+    dump, saved = tmp_path / "dump.json", tmp_path / "saved.json"
+    dump.write_text(json.dumps(cell.after))
+    ask("snapshot", str(saved), "-f", str(dump), "--complete")
+
+    head, _ = head_and_fixes(ask("why", cell.subject, "-n", cell.space, "-f", str(saved)).out)
+
+    assert "changed its security settings" in head
 
 
 @pytest.mark.parametrize(

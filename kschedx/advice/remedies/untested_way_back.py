@@ -58,7 +58,7 @@ def with_untested_ways_back(
         candidates = [fix for fix in candidates if not fix.asks_for_more_input]
     # Only the user knows whether a new claim should be created or dropped, so that advice stays.
     if evidence.subject is None and any(part.volume for part in parts):
-        return [*candidates, *ways_back]
+        return [*(fix for fix in candidates if not fix.asks_for_more_input), *ways_back]
     return [*ways_back, *(fix for fix in candidates if not _is_replaced(fix))]
 
 

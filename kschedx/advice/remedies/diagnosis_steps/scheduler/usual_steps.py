@@ -29,6 +29,7 @@ from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
 from kschedx.model.cluster.wording.printed_commands import kubectl
+from kschedx.model.cluster.workloads.ownership import job_of_pod
 from kschedx.model.ecosystem.scheduler_advice import (
     CORDON_REASON,
     EXCLUDED,
@@ -163,12 +164,20 @@ def _step_for_reason(
     if taint_key := match.groupdict().get("taint"):
         step = replace(step, diff=toleration_diff(evidence, taint_key))
     elif not (
-        usual.only_reads or evidence.snapshot.lacks_rest_of_cluster
+        usual.only_reads or _shows_only_namespace(evidence)
     ) and evidence.attempt.pod.spec_requests.get(resource):
         step = with_lower_requests(step, {resource: None}, evidence)  # how much fits is unknown
     return (
         step if usual.only_reads else replace(step, expected_result="the pod may then get a node")
     )
+
+
+def _shows_only_namespace(evidence: Evidence) -> bool:
+    """Return whether the input is a namespace with its workloads, which gets no placeholder."""
+    snapshot = evidence.snapshot
+    has_workload = evidence.template_owner or job_of_pod(evidence.pod, snapshot)
+    is_dump = evidence.cluster.lacks_nodes and has_workload and not snapshot.unknown_fields
+    return snapshot.lacks_rest_of_cluster or bool(is_dump)
 
 
 def _check_command(arguments: list[str], evidence: Evidence) -> CommandLine:
