@@ -118,6 +118,20 @@ def test_a_lower_request_is_not_blamed_for_a_full_cluster(tmp_path):
     assert "Changed" not in why(cell, items, tmp_path)[0]
 
 
+@pytest.mark.parametrize("has_new_image", [True, False])
+def test_a_way_back_replaces_running_pods_only_if_some_change_stays(has_new_image, tmp_path):
+    cell = cell_named("selector-typo.deployment")
+    items = namespace_of(cell)
+    if not has_new_image:
+        for container in (spec["containers"][0] for spec in earlier_specs(items)):
+            container["image"] = container["image"].replace(":1.0", ":1.1")
+
+    _, fixes = why(cell, items, tmp_path)
+
+    assert "back to apps" in fixes[0]
+    assert ("replaces its running pods" in fixes[0]) == has_new_image
+
+
 def test_nothing_is_blamed_without_an_earlier_revision(tmp_path):
     cell = cell_named("more-cpu.statefulset")
     items = [item for item in namespace_of(cell) if item["kind"] != "ControllerRevision"]

@@ -14,10 +14,12 @@ from kschedx.base.record import cached_property, replace
 from kschedx.diagnosis.history.template_words import describe_undoing
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.diagnosis.repairs import carry_over
+from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import Operation, diff_documents
-from kschedx.model.api.pod import Pod
+from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.saved_facts import HIDDEN_VALUE
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.template_parts import TemplateChange, TemplatePart
 from kschedx.model.snapshot.admission.unread_fields import (
@@ -78,6 +80,13 @@ class PutPartsBack(PodEdit, dict=True):
     @cached_property
     def _earlier(self) -> Workload:
         return self.change.workload_without(self.parts)
+
+    @property
+    def is_whole_change(self) -> bool:
+        """Whether nothing of the change stays, so that the edit amounts to a rollback."""
+        specs = (self.change.workload.template.spec, convert(self.change.before, PodTemplate).spec)
+        now, before = ([each.image for each in containers_of(spec)] for spec in specs)
+        return now == before and set(self.parts) == set(self.change.parts)
 
     @property
     def message(self) -> str:

@@ -47,9 +47,8 @@ def with_untested_ways_back(
     evidence = investigation.evidence
     parts = culprit.reported_parts
     ways_back = list(_rollback(change.workload, investigation, pod))
-    is_whole_revision = bool(ways_back) and change.values_without(parts) == change.before
     is_corrected = any(edit.corrects_misspelling for fix in candidates for edit in fix.edits)
-    if not (is_whole_revision or is_corrected):
+    if not is_corrected:
         ways_back += _put_back(culprit, change, evidence)
     if not ways_back:
         return list(candidates)

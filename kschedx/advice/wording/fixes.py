@@ -180,7 +180,7 @@ def _warning(fix: Fix, scope: FixScope) -> str:
 def _effect_rows(fix: Fix, scope: FixScope, restart: RestartPrice) -> Iterator[Row]:
     if fix.outcome is None:
         yield from _unsimulated_rows(fix, scope)
-        if type(fix.edits[0]) is not UndoRollout:  # a rollback keeps the old pods
+        if not _goes_back_to_running_pods(fix):
             yield from _restart_rows(fix, restart)
     elif fix.outcome.drain is not None:
         yield from drain_rows(fix.outcome, fix.outcome.drain, scope)
@@ -228,6 +228,18 @@ def _unsimulated_rows(fix: Fix, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.UNSURE, "that number is estimated from the requests of the waiting pods")
     if fix.source_step and fix.source_step.why_untested:
         yield Row(Label.UNSURE, fix.source_step.why_untested)
+
+
+def _goes_back_to_running_pods(fix: Fix) -> bool:
+    """Return whether the fix restores the earlier template, whose pods are then kept."""
+    edit = fix.edits[0]
+    if type(edit) is UndoRollout:
+        return True
+    if not (isinstance(edit, PodEdit) and edit.restores_template):
+        return False
+    from kschedx.advice.edits.put_parts_back import PutPartsBack
+
+    return isinstance(edit, PutPartsBack) and edit.is_whole_change
 
 
 def _states_result(row: Row, fix: Fix) -> bool:
