@@ -12,6 +12,7 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.model.cluster.wording.command_line import Call, CommandLine
 from kschedx.model.snapshot.kinds import find_kind
@@ -21,6 +22,7 @@ from kschedx.rows.row import Label, Row
 _ADMINISTRATOR: Final = "an administrator of the cluster"
 _FOR_CHECK: Final = Row(Label.ASK, f"{_ADMINISTRATOR}, who may run the check")
 _UNKNOWN_ROOM: Final = Row(Label.UNSURE, "whether the nodes have room for the new pods")
+_ADDS_NODES: Final = (RemedyKind.GROW_POOL, RemedyKind.ADD_MACHINES, RemedyKind.NEW_POOL)
 _NODE_PROGRAMS: Final = ("ssh", "journalctl", "crictl", "systemctl")
 _NODE_VERBS: Final = ("cordon", "uncordon", "drain", "taint")
 _READING_VERBS: Final = ("get", "describe", "top", "logs", "events")
@@ -56,7 +58,7 @@ def with_who_may_run(fixes: Fixes, snapshot: Snapshot) -> Fixes:
 def _with_ask_row(fix: Fix, namespaces: Collection[str]) -> Fix:
     if _shows_row(fix, Label.ASK):
         return fix
-    if _need_more_rights(fix.commands, namespaces):
+    if fix.remedy_kind in _ADDS_NODES or _need_more_rights(fix.commands, namespaces):
         return fix.with_rows(Row(Label.ASK, _ADMINISTRATOR))
     if _need_more_rights(fix.confirm_commands, namespaces):
         return fix.with_rows(_FOR_CHECK)

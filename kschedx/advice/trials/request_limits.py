@@ -47,6 +47,8 @@ def highest_request_rows(
     """
     if not edits or not all(isinstance(edit, RecreatePods) for edit in edits[1:]):
         return
+    if cluster.snapshot.lacks_rest_of_cluster:
+        return  # the pods of other namespaces may hold that room
     cut, *deletions = edits
     if not isinstance(cut, LowerRequest) or cut.resource not in _STEPS:
         return
