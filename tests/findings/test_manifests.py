@@ -114,7 +114,7 @@ def test_objects_without_a_namespace_get_the_one_that_is_named() -> None:
 
 
 SHAPES = {
-    "postgres": ([("StatefulSet data/pg", 34)], ["1 ServiceAccount"]),
+    "postgres": ([("StatefulSet data/pg", 34)], []),
     "web": ([("Deployment shop/web", 11)], []),
     "node-exporter": ([("DaemonSet monitoring/node-exporter", 2)], []),
     "migrate": ([("Job shop/migrate", 2), ("CronJob shop/backup", 21)], []),
