@@ -21,6 +21,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence_unless_ended
 from kschedx.changes.deploy.target import WorkloadDifference
 from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import RiskTopic, Verdict
 from kschedx.model.cluster.wording.command_line import (
@@ -191,6 +192,12 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
     @property
     def key(self) -> FindingKey:
         return FindingKey(self.rule, str(self.object), self.about)
+
+    @property
+    def is_about_deletion(self) -> bool:
+        """Whether the finding only says that the effect of a deletion is not simulated."""
+        uncertainties = {doubt.subject.uncertainty for doubt in self.assessment.doubts}
+        return uncertainties == {Uncertainty.EFFECT_OF_DELETION}
 
     @published
     def fingerprint(self) -> str:

@@ -41,6 +41,7 @@ from kschedx.changes.detection.assumptions import assumptions_of
 from kschedx.changes.detection.dry_runs import dry_run_notes
 from kschedx.changes.detection.new_pods.additions import assumed_additions, notes_on_additions
 from kschedx.changes.detection.result import AssessmentOptions
+from kschedx.changes.detection.service_doubts import ABOUT_TRAFFIC
 from kschedx.changes.verdicts.risk import RiskTopic, Verdict
 from kschedx.findings.assumed_cluster import (
     describe_assumed_cluster,
@@ -223,12 +224,26 @@ def _collect_findings(
     # A finding about the input itself is always reported, even if the base has it too.
     about_input = [finding for finding in findings if finding.is_about_unchecked_input]
     findings = [finding for finding in findings if not finding.is_about_unchecked_input]
-    if removals is not None:
+    if removals is None:
+        new, in_base = compare_with_base(findings, change, plan, find_in)
+    else:
+        from kschedx.findings.removal_warnings import with_warnings_of_one_case  # rarely needed
+
         # It is unknown whether the apply removes what the manifests lack, so check both cases.
-        findings_if_removed, _ = find_in(removals.plan_if_removed, with_fixes=False)
-        findings = merge_removal_cases(findings, findings_if_removed, removals)
-    new, in_base = compare_with_base(findings, change, plan, find_in)
+        if_removed, _ = find_in(removals.plan_if_removed, with_fixes=False)
+        # That a deletion is not simulated is worth a note only if the deletion is certain.
+        if_removed = [finding for finding in if_removed if not finding.is_about_deletion]
+        merged = merge_removal_cases(findings, if_removed, removals)
+        new, in_base = compare_with_base(merged, change, plan, find_in)
+        new = list(with_warnings_of_one_case(new, findings, if_removed, removals))
+    new = _without_repeated_traffic(new)
     return [*_without_repeated_failures(new), *about_input], in_base, applied
+
+
+def _without_repeated_traffic(findings: Sequence[Finding]) -> list[Finding]:
+    """Leave out that a deleted Service's traffic is not simulated, if another note says more."""
+    with_more = {finding.object for finding in findings if finding.about == ABOUT_TRAFFIC}
+    return [each for each in findings if not (each.object in with_more and each.is_about_deletion)]
 
 
 def _rolls_out(target: Target) -> bool:

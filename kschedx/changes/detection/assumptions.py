@@ -31,6 +31,7 @@ _ABOVE_POD_FIELDS: Final = frozenset(
     {"spec", "template", "jobTemplate", "containers", "initContainers", "resources"}
 )
 """The keys that only lead to a field of a pod, and so are not used as the name of a change."""
+_ENDS_OF_INGRESS: Final = ("Ingress", Service.kind_name)
 
 Versions = tuple[Object | None, Object]
 """A workload or a pod before and after a change. The first is None if the object is new."""
@@ -65,6 +66,10 @@ def assumptions_of(
         )
         if assumption.images or assumption.fields:
             assumptions.append(assumption)
+    if any(write.name.kind in _ENDS_OF_INGRESS and not write.is_unchanged for write in writes):
+        from kschedx.changes.detection.links.lenient_ports import assumptions_on_ingresses
+
+        assumptions += assumptions_on_ingresses(writes, before)
     return tuple(assumptions)
 
 

@@ -41,6 +41,8 @@ class Assumption(Record):
     """Whether the object is a ConfigMap or Secret that new pods need, and that was not read."""
     is_from_file: Hidden[bool] = False
     """Whether it is unread because the input is a file. Otherwise the user may not read it."""
+    reliance: Hidden[str] = ""
+    """A clause on something else that the object now relies on, such as a lenient controller."""
 
     @published
     def message(self) -> str:
@@ -120,6 +122,7 @@ def _clauses(assumptions: Sequence[Assumption]) -> Iterator[str]:
         yield f"{subject} with the new {join_few_names(list(fields))}"
     if others := [assumption for assumption in changed if not assumption.has_pods]:
         yield f"{_subject_and_verb(others, 'object')} as written"
+    yield from (assumption.reliance for assumption in assumptions if assumption.reliance)
 
 
 def _subject_and_verb(assumptions: Sequence[Assumption], noun: str) -> str:

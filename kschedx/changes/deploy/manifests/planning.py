@@ -42,7 +42,12 @@ from kschedx.model.snapshot.admission.field_owners import applying_tool, field_o
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields
-from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE, OPERATOR_KINDS
+from kschedx.model.snapshot.kinds import (
+    APPLIED_WORKLOADS,
+    BY_TYPE,
+    LINK_END_BY_NAME,
+    OPERATOR_KINDS,
+)
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.method import ApplyMode, WriteMethod
 from kschedx.replay.apiserver.objects.version import Knowledge, Version
@@ -326,9 +331,11 @@ def _unread_deletions(change: ManifestChange, plan: ApplyPlan) -> Iterator[Write
         ):
             continue
         tool = change.base.deployer(key).tool or applying_tool(plan.release_owners)
-        prunes = tool.remembers_releases if change.prune is None else change.prune
-        options = ObjectOptions(plan.before, None, last_applied=manifest.metadata_object)
         name = ObjectName(*key)
+        # A tool that prunes a Service also prunes the Ingress that has led to it.
+        is_assumed = plan.sync.method.removes_if_owner_unknown and name.kind in LINK_END_BY_NAME
+        prunes = (tool.remembers_releases or is_assumed) if change.prune is None else change.prune
+        options = ObjectOptions(plan.before, None, last_applied=manifest.metadata_object)
         if prunes and not _is_kept(name, options, tool, plan):
             named = as_named(manifest)
             # `named.type` is None for a kind that snapshots do not hold.

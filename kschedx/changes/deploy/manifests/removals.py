@@ -66,6 +66,9 @@ def find_unknown_removals(keeping: ApplyPlan, change: ManifestChange) -> Unknown
     if may_lose_fields:
         rows.append(_row_on_fields(may_lose_fields, change))
     rows.extend(_rows_on_deletions(may_be_deleted, keeping, change))
+    if rows and not may_lose_fields:
+        conditions = "if your tool does not prune", "if your tool prunes"
+        return UnknownRemovals(removing, rows, conditions)
     return UnknownRemovals(removing, rows) if rows else None
 
 

@@ -172,8 +172,8 @@ def explain_service(old: Link | None, new: Link, change: LinkedChange) -> Broken
     name = used.service_name
     if change.may_make_services_in(name.namespace):
         return None
-    if old is not None:
-        clause = f"{used.client.name} would no longer reach {name}"
+    if old is not None or _names_deleted_service(used, change):
+        clause = f"{used.client.name} would {'no longer' if old else 'not'} reach {name}"
         cause = f"{used.own_place} names that Service, and the change deletes it"
         successor = _successor_of(name, change)
     elif used.address.form == "full":
@@ -191,6 +191,16 @@ def explain_service(old: Link | None, new: Link, change: LinkedChange) -> Broken
         return None
     action = f"make {used.place} of {used.client.name} name {successor or 'a Service that exists'}"
     return _unless_unknown(_broken(new, used, clause, cause, action), used, old, change)
+
+
+def _names_deleted_service(used: UsedAddress, change: LinkedChange) -> bool:
+    """Return whether a new address, as of a renamed workload, would have led to a Service."""
+    name, address = used.service_name, used.address
+    service = change.before.get(Service, name.namespace, name.name)
+    if service is None or (address.is_of_one_pod and service.spec.cluster_ip != HEADLESS):
+        return False
+    # With another number, a short name such as redis:7 is rather an image.
+    return address.form != "short" or address.port in (0, *_port_numbers(service))
 
 
 def _successor_of(deleted: ObjectName, change: LinkedChange) -> ObjectName | None:

@@ -1,7 +1,8 @@
 """The link from a subject of a RoleBinding or ClusterRoleBinding to the pods that run as it.
 
 A subject names the namespace of its ServiceAccount, which kustomize or a chart's default can change
-unnoticed. The pods then keep running, and the API server refuses their requests.
+unnoticed. Or the account gets a new name, and the subject keeps the old one. The pods then keep
+running, and the API server refuses their requests.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -9,6 +10,7 @@ from collections.abc import Collection, Iterator, Sequence
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster, PodSource
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
+from kschedx.changes.detection.suspects import in_pod
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.model.api.bindings import Binding, ClusterRoleBinding, RoleBinding
@@ -47,6 +49,14 @@ def touches_cluster_role_bindings(changed: ChangedObject) -> bool:
     return isinstance(changed.new, ClusterRoleBinding) and _may_move_subject(changed)
 
 
+def renames_account(changed: ChangedObject) -> bool:
+    """Return whether pods leave an account of their own for another such account."""
+    if not (changed.has_pods and changed.old and changed.new):
+        return False
+    names = {service_account_of(item, changed.cluster) for item in (changed.old, changed.new)}
+    return len(names) > 1 and names.isdisjoint((None, "", "default"))
+
+
 def _bindings_in(cluster: LinkedCluster, namespace: str) -> Sequence[Binding]:
     """Return the RoleBindings of a namespace, or the ClusterRoleBindings for an empty one."""
     return cluster.objects(RoleBinding, namespace) if namespace else cluster.all(ClusterRoleBinding)
@@ -71,6 +81,52 @@ def find_links(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[
                 state = LinkState.HOLDS if _user_of(account, cluster) else LinkState.BROKEN
                 source = LinkEnd(name, field, account.namespace)
                 yield Link((name, account), source, LinkEnd(account), state)
+
+
+def find_cluster_links(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[Link]:
+    """Yield the links of ClusterRoleBindings to the ServiceAccounts of these namespaces."""
+    links = find_links(cluster, [""])
+    return (link for link in links if link.target and link.target.object.namespace in namespaces)
+
+
+def explain_renamed_account(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
+    """Explain a subject that no pod uses any more, as its pods move to a new ServiceAccount."""
+    assert new.target is not None
+    name, account = new.source.object, new.target.object
+    earlier = _user_of(account, change.before)
+    user = earlier and change.after.pod_source(earlier.key)
+    if user is None or user.is_switched_off or account.name == "default":
+        return None
+    successor = ObjectName(
+        account.kind, account.namespace, service_account_of(user.item, change.after.running) or ""
+    )
+    if successor not in change.written or successor == account:
+        return None
+    bindings = (*_bindings_in(change.after, account.namespace), *_bindings_in(change.after, ""))
+    candidates = _bindings_in(change.after, name.namespace)
+    binding = next(each for each in candidates if each.name == name.name)
+    for other in bindings:
+        # With a new binding, or one from before, the account has the rights that are meant for it.
+        changed = change.changed.get(ObjectName.of(other))
+        has_followed = changed is not None and account in _accounts(changed.old)
+        if successor in _accounts(other) and (
+            other.role_ref == binding.role_ref or not has_followed
+        ):
+            return None
+    subjects = [
+        (each.kind, each.namespace or name.namespace, each.name) for each in binding.subjects
+    ]
+    index = subjects.index((account.kind, account.namespace, account.name))
+    source = LinkEnd(name, SuspectField(("subjects", index, "name")), account.name)
+    role = binding.role_ref
+    return BrokenLink(
+        (Repair((FieldValue(name, ("subjects", f"[{index}]", "name"), successor.name),)),),
+        source=source,
+        target=LinkEnd(user.name, in_pod("serviceAccountName"), successor.name),
+        stayed_behind=source,
+        clause=f"{name} would no longer give {role.kind} {role.name} to the pods of {user.name}",
+        cause=f"the change makes them run as {successor}, but its subject is still {account.name}",
+    )
 
 
 def explain(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:

@@ -249,6 +249,13 @@ class LinkedChange(Record, dict=True):
         """The objects that the change writes or deletes, including those that stay as they are."""
         return {write.name for write in self.result.writes}
 
+    @cached_property
+    def refused(self) -> Collection[ObjectName]:
+        """The objects that stay as they are, because the server refuses their change."""
+        requests = (command.end.request for command in self.result.commands)
+        writes = (*self.result.writes, *(each for one in requests for each in one.refused_writes))
+        return {write.name for write in writes if isinstance(write, Refused)} - self.changed.keys()
+
     def is_written_later(self, name: ObjectName, *, than: ObjectName) -> bool:
         """Return whether a script writes one object only in a later command than another."""
         first_command: dict[ObjectName, int] = {}

@@ -74,6 +74,7 @@ class Denial(Record, dict=True):
             stayed_behind=source,
             clause=clause,
             cause=reason.cause,
+            client=client,
         )
 
     def _moved_end(self) -> LinkEnd:

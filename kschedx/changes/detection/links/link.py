@@ -77,6 +77,8 @@ class BrokenLink(Repairable, kw_only=True):
     """What happens, as in "Service shop/store may stop reaching its pods"."""
     cause: str
     """A clause on how the two ends disagree."""
+    client: str = ""
+    """The words of `clause` for the one who is cut off, if the same field can cut off others."""
     rows: tuple[Row, ...] = ()
     outlook: str = ""
     """Sentences on what follows, such as "The rollout would then stop."."""

@@ -19,11 +19,12 @@ from kschedx.changes.detection.links.connections import (
 )
 from kschedx.changes.detection.links.denials import Denial
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
+from kschedx.changes.detection.links.mentions import is_mentioned
 from kschedx.changes.detection.links.pod_addresses import addresses_of, used_addresses
-from kschedx.changes.detection.links.pod_ports import declared_ports
+from kschedx.changes.detection.links.pod_ports import declared_port, declared_ports, moved_port
 from kschedx.changes.detection.links.policy_rules import Direction
 from kschedx.changes.detection.links.service_ports import target_of
-from kschedx.model.api.core import Namespace, Service
+from kschedx.model.api.core import HEADLESS, Namespace, Service
 from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.api.routes import GatewayRoute, Ingress
 
@@ -117,8 +118,35 @@ def explain(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | N
         earlier = _under_other_port_name(new.connection, change.before)
         if earlier is not None and traffic_in(change.before).decide(earlier)[0] is False:
             return None
+    if earlier is not None and _misses_port_of_pods(new.connection, earlier, change):
+        return None
     denial = Denial(new.connection, new.direction, new.traffic, earlier, change)
     return denial.as_broken_link()
+
+
+def _misses_port_of_pods(connection: Connection, earlier: Connection, change: LinkedChange) -> bool:
+    """Return whether the Service no longer leads to a port of its pods, whatever policies allow.
+
+    `target_ports.py` reports that. To open the policy for the wrong port would mend nothing.
+    """
+    name = connection.server_name
+    pods = name and change.after.pod_source((name, 0))
+    old_spec = earlier.server.spec
+    port, was = connection.ports[0], earlier.ports[0]
+    if not (pods and old_spec and port.number and was.number and connection.service):
+        return False
+    if any(declared_port(pods.spec, each.number, each.protocol) for each in connection.ports):
+        return False
+    if port.protocol != was.protocol:
+        return declared_port(pods.spec, port.number, was.protocol) is not None
+    service = change.after.get(Service, connection.service.namespace, connection.service.name)
+    if service is None or service.spec.cluster_ip == HEADLESS:  # its clients choose the port
+        return False
+    is_still_declared = declared_port(old_spec, was.number, was.protocol) and (
+        declared_port(pods.spec, was.number, was.protocol)
+        or moved_port(old_spec, pods.spec, was.number, was.protocol)
+    )
+    return bool(is_still_declared) and not is_mentioned(port.number, pods, change.after)
 
 
 def _under_other_port_name(connection: Connection, before: LinkedCluster) -> Connection | None:

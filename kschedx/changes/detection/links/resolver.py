@@ -4,13 +4,15 @@ A link counts if it held before and does not now, or if it is new and its other 
 that was broken already is not the fault of the change. `table.py` lists the kinds of links.
 """
 
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kschedx.base.record import replace
+from kschedx.base.words import join_few_names
 from kschedx.changes.detection.links.change import LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import (
+    BrokenLink,
     FindLinks,
     Link,
     LinkFinding,
@@ -52,7 +54,42 @@ def needed_kinds(change: LinkedChange) -> Iterator[NeededKind]:
 
 
 def links_broken_by(change: LinkedChange) -> Iterator[Breakage]:
-    """Yield the links that a change breaks, in the order of the table."""
+    """Yield the links that a change breaks, in the order of the table, and each slip once."""
+    # The refusal is the finding. The manifest of that end may well agree with the other.
+    refused = change.refused
+    by_slip: dict[Hashable, list[Breakage]] = {}
+    for position, breakage in enumerate(_breakages(change)):
+        broken = breakage.explanation
+        if not isinstance(broken, BrokenLink):
+            by_slip[position] = [breakage]
+        elif not any(end and end.object in refused for end in (broken.source, broken.target)):
+            by_slip.setdefault(_slip_of(broken) or position, []).append(breakage)
+    return map(_joined, by_slip.values())
+
+
+def _slip_of(broken: BrokenLink) -> tuple[Hashable, ...] | None:
+    """Return what links share if one edit mends them for several clients; None if none can."""
+    if not (broken.client and broken.repairs):
+        return None
+    end = broken.stayed_behind
+    return end.object, end.field, broken.clause.replace(broken.client, ""), repr(broken.repairs[0])
+
+
+def _joined(breakages: Sequence[Breakage]) -> Breakage:
+    """Return the first link of one slip, with all clients, and the repairs that help them all."""
+    links = [each.explanation for each in breakages if isinstance(each.explanation, BrokenLink)]
+    if len(links) <= 1:
+        return breakages[0]
+    first = links[0]
+    clients = join_few_names(list(dict.fromkeys(link.client for link in links)))
+    repairs = (each for each in first.repairs if all(each in link.repairs for link in links))
+    joined = replace(
+        first, clause=first.clause.replace(first.client, clients), repairs=tuple(repairs)
+    )
+    return breakages[0]._replace(explanation=joined)
+
+
+def _breakages(change: LinkedChange) -> Iterator[Breakage]:
     resolved: dict[tuple[FindLinks, int, frozenset[str]], Mapping[Hashable, Link]] = {}
 
     def resolve(

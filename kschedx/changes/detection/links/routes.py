@@ -89,8 +89,10 @@ class Routes(NamedTuple):
         old = changed.old
         new = changed.new
         if isinstance(old, Service) and isinstance(new, Service):
+            # A number that stays only as a targetPort counts too, for `lenient_ports.py`.
+            lost = {port.port for port in old.spec.ports} - {port.port for port in new.spec.ports}
             return old.spec.type == "ExternalName" or bool(
-                self._known_as(old) - self._known_as(new)
+                lost or self._known_as(old) - self._known_as(new)
             )
         # In an assumed cluster, a new Service may replace one of a chart that was not rendered.
         if isinstance(new, Service) and changed.cluster.invented_node_count:

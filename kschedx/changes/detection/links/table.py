@@ -119,6 +119,15 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         find=target_ports.find_links,
         explain=target_ports.explain_moved_target,
     ),
+    # The Service's port gets another protocol, and the container's keeps its own.
+    LinkKind(
+        code=LinkCode.MOVED_TARGET_PORT,
+        verdict=Verdict.CAUTION,
+        is_touched_by=target_ports.changes_protocol,
+        reads=(Service,),
+        find=target_ports.find_links,
+        explain=target_ports.explain_protocol,
+    ),
     # Both move, which leaves the old pods behind.
     LinkKind(
         code=LinkCode.PORT_OF_OLD_PODS,
@@ -154,6 +163,24 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         reads=(ClusterRoleBinding,),
         find=bindings.find_links,
         explain=bindings.explain,
+        crosses_namespaces=True,
+    ),
+    # The same, if the account gets a new name and the subject stays.
+    LinkKind(
+        code=LinkCode.ROLE_BINDING,
+        verdict=Verdict.CAUTION,
+        is_touched_by=bindings.renames_account,
+        reads=(RoleBinding,),
+        find=bindings.find_links,
+        explain=bindings.explain_renamed_account,
+    ),
+    LinkKind(
+        code=LinkCode.CLUSTER_ROLE_BINDING,
+        verdict=Verdict.CAUTION,
+        is_touched_by=bindings.renames_account,
+        reads=(ClusterRoleBinding,),
+        find=bindings.find_cluster_links,
+        explain=bindings.explain_renamed_account,
         crosses_namespaces=True,
     ),
     # An autoscaler to its workload, and to the requests that its targets are relative to.

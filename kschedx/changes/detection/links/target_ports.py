@@ -47,6 +47,22 @@ def moves_target(changed: ChangedObject) -> bool:
     return bool(new_targets) or old.spec.selector != new.spec.selector
 
 
+def changes_protocol(changed: ChangedObject) -> bool:
+    """Return whether a port of a Service gets another protocol."""
+    old = changed.old
+    new = changed.new
+    if not (isinstance(old, Service) and isinstance(new, Service)):
+        return False
+    return any(_with_lost_protocol(port, old, new) for port in new.spec.ports)
+
+
+def _with_lost_protocol(port: ServicePort, old: Service, new: Service) -> ServicePort | None:
+    """Return the old port with the same number, if the new Service lacks its protocol."""
+    kept = {each.protocol or "TCP" for each in new.spec.ports if each.port == port.port}
+    earlier = [each for each in old.spec.ports if each.port == port.port]
+    return earlier[0] if len(earlier) == 1 and (earlier[0].protocol or "TCP") not in kept else None
+
+
 def loses_container_port(changed: ChangedObject) -> bool:
     """Return whether a workload no longer declares a port, or is deleted with one."""
     old = (port for template in changed.old_templates for port in declared_ports(template.spec))
@@ -233,6 +249,34 @@ def explain_moved_target(
         f"but {ends.pods.name} declares port {meant.number}, and not {number}",
         is_certain=False,
     )
+
+
+def explain_protocol(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
+    """Explain a port that leaves the protocol with which the pods still declare its target."""
+    key = new.key
+    assert isinstance(key, _Key)
+    earlier = change.before.get(Service, key.service.namespace, key.service.name)
+    service = change.after.get(Service, key.service.namespace, key.service.name)
+    pods = change.after.pod_source(key.pods)
+    if not (earlier and service and pods) or service.spec.cluster_ip == "None":
+        return None
+    for port in service.spec.ports:
+        was = target_of(port) == key.number and _with_lost_protocol(port, earlier, service)
+        if was and (declared := declared_port(pods.spec, key.number, was.protocol)):
+            field = SuspectField(("spec", "ports", Where(("port",), str(port.port)), "protocol"))
+            source = LinkEnd(key.service, field, key.protocol, new.source.default_from)
+            path = "spec", "ports", f"[{port.port}]", "protocol"
+            return BrokenLink(
+                (Repair((FieldValue(key.service, path, declared.protocol),)),),
+                source=source,
+                target=LinkEnd.of_port(pods.name, declared),
+                stayed_behind=source,
+                clause=f"{key.service} may stop reaching the pods of {pods.name}",
+                cause=f"the change makes its port {port.port} {key.protocol}, "
+                f"but they declare port {key.number} for {declared.protocol}",
+                is_certain=False,
+            )
+    return None
 
 
 def explain_old_pods(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
