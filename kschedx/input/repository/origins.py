@@ -144,9 +144,13 @@ class FieldTracer:
         value = format_scalar(self.rendered_value(subject, address, edits))
         places = list(self._places_with_value(subject, value, edits))
         # A place whose key is the name of the field is the most likely, so it is probed first.
+        # The names of objects come last, as a probe in that of `subject` makes it disappear.
+        names = [place for place in places if self._is_name_of_object(place, edits)]
+        names = [] if address[0] == "metadata" else names
+        places = [place for place in places if place not in names]
         with_same_key = [place for place in places if place.key == address[-1]]
         with_other_key = [place for place in places if place.key != address[-1]]
-        for group in (with_same_key, with_other_key):
+        for group in (with_same_key, with_other_key, names):
             if not group:
                 continue
             probes = {
@@ -166,6 +170,14 @@ class FieldTracer:
                 if result == probe or (result != value and group is with_same_key):
                     return place
         return None
+
+    def _is_name_of_object(self, place: FilePlace, edits: FileEdits) -> bool:
+        """Return whether a place is a `name` below the top-level key `metadata`."""
+        if place.key != "name":
+            return False
+        above = self.file_text(place.file, edits)[: place.start_offset]
+        _, found, below = f"\n{above}".rpartition("\nmetadata:")
+        return bool(found) and not re.search(r"\n[^\s#]", below)
 
     def _render_with_probes(
         self,

@@ -142,6 +142,22 @@ def test_finding_on_a_container_points_at_its_first_line():
     assert lines_at_fault(*ALL, "--local-source", "team") == [("app/web.yaml", "- name: Main")]
 
 
+def test_a_field_that_repeats_the_name_of_its_object_is_found_under_a_prefix():
+    named = "apiVersion: v1\nkind: {}\nmetadata:\n  name: web\n"
+    service = named.format("Service") + "spec: {ports: [{port: 80}]}\n"
+    others = [named.format(kind) for kind in ("ServiceAccount", "ConfigMap")]
+    route = named.format("HTTPRoute").replace("v1", "gateway.networking.k8s.io/v1")
+    route += "spec:\n  rules:\n  - backendRefs:\n    - name: web\n      port: 80\n"
+    files = {"app/all.yaml": "---\n".join((*others, service, route))}
+    commit(files | {"app/kustomization.yaml": "resources: [all.yaml]\n"})
+    write({"app/kustomization.yaml": "resources: [all.yaml]\nnamePrefix: prod-\n"})
+
+    found = report(*SINCE, "--prune")["findings"]
+    (link,) = (each for each in found if each["rule"] == "broken-link")
+
+    assert link["field"]["place"]["line"] == files["app/all.yaml"].count("\n") - 1
+
+
 def test_setting_must_be_a_list():
     write(FINE | {".kschedx.yaml": "check: {localSources: team}"})
 
