@@ -258,7 +258,7 @@ def test_a_snapshot_without_pods_or_nodes_is_an_error(
     file = tmp_path / "s.json"
     file.write_text(json.dumps(content | {"items": [namespace]}))
 
-    assert run(["simulate-upgrade", "--all", "-f", str(file)]) == 3
+    assert run(["simulate-drain", "--each", "-f", str(file)]) == 3
     assert capsys.readouterr().err.startswith(
         f"error[essential-unread]: no {kind.lower()}s were read"
     )

@@ -32,10 +32,10 @@ from kschedx.changes.detection.detectors import (
     traffic,
     undone,
     unread,
-    unread_namespaces,
 )
 from kschedx.changes.detection.orders import with_targets_and_commands
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
+from kschedx.changes.detection.unread_namespaces import with_unread_namespaces
 from kschedx.changes.verdicts.origin import (
     ABOUT_MISSING_INPUT,
     ABOUT_ROLLOUT,
@@ -87,7 +87,7 @@ def find_issues(change: ChangeResult) -> list[Issue]:
     issues = list(_without_consequences([*issues, *change.issues_of_parts]))
     issues = list(room.without_idle_room(list(_without_idle_doubts(issues))))
     if change.before.only_namespaces:
-        issues = list(unread_namespaces.with_unread_namespaces(issues, change))
+        issues = list(with_unread_namespaces(issues, change))
     if not (change.options.lists_obstacles and any(isinstance(each, Risk) for each in issues)):
         return issues
     from kschedx.changes.detection.obstacles import with_obstacles  # a harmless change needs none
