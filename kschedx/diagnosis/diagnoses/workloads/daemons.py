@@ -7,6 +7,7 @@ from kschedx.diagnosis.diagnoses.workloads.states import WorkloadDiagnosis, subj
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.leads.waits import is_set_by_a_product
 from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.nodes.daemon_pods import (
     describe_misspelled_selector,
     nearest_node,
@@ -79,7 +80,9 @@ class SelectsNoNode(WorkloadDiagnosis):
 
 def _has_changed_node_rules(evidence: Evidence) -> bool:
     """Return whether the workload's last revision has changed its selectors or tolerations."""
-    changes = template_facts(subject_of(evidence).item, evidence.snapshot).changes
+    workload = subject_of(evidence).item
+    assert isinstance(workload, Workload)
+    changes = template_facts(workload, evidence.snapshot).changes
     return any(
         each.path.startswith(("nodeSelector", "affinity", "tolerations")) for each in changes
     )
