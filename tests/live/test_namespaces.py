@@ -61,7 +61,6 @@ def test_manifests_get_the_same_default_namespace_as_in_kubectl(desk: Desk) -> N
         (DEVELOPER, "default", "why jobs/big", "jobs/big"),
         (DEVELOPER, "team", "why pod/jobs/big", "jobs/big"),
         (DEVELOPER, "team", "why jobs/big", "jobs/big"),
-        (NODE_READER, "team", "why big", "team/big"),
     ],
 )
 def test_why_works_with_rights_in_one_namespace(
@@ -78,6 +77,15 @@ def test_why_works_with_rights_in_one_namespace(
     assert [each["text"] for each in explanation["recorded"]["reasons"]] == ["Insufficient cpu"]
     assert "the rights to list nodes, and pods in all namespaces" in answer["notes"][0]
     assert "all namespaces" not in answer["message"]
+
+
+def test_why_decides_sizes_with_the_right_to_list_nodes(desk: Desk) -> None:
+    desk.configure(user={"token": NODE_READER}, namespace="team")
+
+    answer = report(desk, "why big")
+
+    assert explained(answer) == ["team/big"]
+    assert answer["explanations"][0]["situation"] == "too-small"
 
 
 def test_snapshot_with_rights_in_one_namespace_is_marked_incomplete(desk: Desk) -> None:
@@ -109,7 +117,7 @@ def test_mcp_works_with_rights_in_one_namespace(desk: Desk) -> None:
 
     assert (first["answer"], first["cluster"]) == (
         'Pod team/big is Pending: its scheduler reports "Insufficient cpu" for 1 of 1 node.',
-        "context test",
+        "context test, only namespace team: you may not read nodes or other namespaces",
     )
     assert second["answer"].startswith(
         'Pod jobs/big is Pending: its scheduler reports "Insufficient cpu"'
