@@ -1,0 +1,82 @@
+"""Fewer rights never give a better verdict, and never an alarm that all rights would not give.
+
+Each recorded script is tried on a fake API server with all rights, and then by a user who may read
+only the namespaces that it names, with and without the nodes.
+"""
+
+import gzip
+import json
+import lzma
+import re
+from functools import cache
+
+import pytest
+
+from tests.case_files import FIXTURES
+from tests.changes.detection.recordings import FOLDER, RECORDED
+from tests.grid.cells import CELLS, cell_named
+from tests.unread.tenant_server import TenantServer
+
+WALKS = sorted(path.name.removesuffix(".json.xz") for path in FIXTURES.glob("walks/*.json.xz"))
+STEPS_PER_WALK = 25
+CASES = [
+    *(f"safety/{name}" for name in RECORDED),
+    *(f"grid/{name}" for name in CELLS),
+    *(f"walks/{walk}/{step}" for walk in WALKS for step in range(STEPS_PER_WALK)),
+]
+
+
+class Everything:
+    """The plurals that somebody with all rights may list."""
+
+    def __contains__(self, plural):
+        return True
+
+
+@cache
+def recording(path):
+    unpack = lzma.decompress if path.suffix == ".xz" else gzip.decompress
+    return json.loads(unpack(path.read_bytes()))
+
+
+def objects_script_and_manifest(case):
+    family, name, *step = case.split("/")
+    if family == "grid":
+        cell = cell_named(name)
+        return cell.before["items"], cell.script, cell.manifest
+    if family == "walks":
+        played = recording(FIXTURES / "walks" / f"{name}.json.xz")[int(step[0])]
+        return played["before"], played["script"], ""
+    cluster = recording(FOLDER / name.partition("-")[0] / "cluster.json.gz")
+    return cluster["items"], RECORDED[name]["script"], ""
+
+
+def assessment_of(server, folder, question, script):
+    """Return the assessment; None if the command ends with an error, as a drain does."""
+    answer = server.ask(folder, *question, "-o", "json", script=script, namespace=server.own[0])
+    assert "error[internal]" not in answer.err, answer.err
+    return json.loads(answer.out or "{}").get("assessment")
+
+
+@pytest.mark.law
+@pytest.mark.parametrize("case", CASES)
+def test_fewer_rights_give_no_better_verdict_and_no_false_alarm(case, tmp_path, monkeypatch):
+    items, script, manifest = objects_script_and_manifest(case)
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "change.yaml").write_text(manifest)
+    namespaces = [item["metadata"]["name"] for item in items if item["kind"] == "Namespace"]
+    words = set(re.findall(r"[\w-]+", script + manifest))
+    own = [name for name in namespaces if name in words] or ["default"]
+    questions = [("try", "--no-fixes", "-")]
+    if "change.yaml" in script:
+        questions.append(("check", "--no-config", "change.yaml"))
+
+    for question in questions:
+        server = TenantServer(items, own, Everything(), forbidden=())
+        with_all_rights = assessment_of(server, tmp_path, question, script)
+        is_ok = with_all_rights is not None and with_all_rights["verdict"] == "ok"
+        for everywhere in ((), ("nodes",)):
+            found = assessment_of(TenantServer(items, own, everywhere), tmp_path, question, script)
+            verdict = found and found["verdict"]
+            forbidden = ("stuck", "refused", "unsafe") if is_ok else ("ok",)
+            assert verdict not in forbidden, (question[0], everywhere, script, with_all_rights, found)
