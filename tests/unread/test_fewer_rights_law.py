@@ -79,4 +79,10 @@ def test_fewer_rights_give_no_better_verdict_and_no_false_alarm(case, tmp_path, 
             found = assessment_of(TenantServer(items, own, everywhere), tmp_path, question, script)
             verdict = found and found["verdict"]
             forbidden = ("stuck", "refused", "unsafe") if is_ok else ("ok",)
-            assert verdict not in forbidden, (question[0], everywhere, script, with_all_rights, found)
+            assert verdict not in forbidden, (
+                question[0],
+                everywhere,
+                script,
+                with_all_rights,
+                found,
+            )
