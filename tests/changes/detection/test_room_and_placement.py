@@ -51,7 +51,8 @@ def recreated(item):
 
 def cron(container=(), **pod):
     path = ["spec", "jobTemplate", "spec", "template", "spec"]
-    return merged(cron_job(container), path, USUAL | pod)
+    stored = {"schedulerName": "default-scheduler", "terminationGracePeriodSeconds": 30}
+    return merged(cron_job(container), path, USUAL | stored | {"securityContext": {}} | pod)
 
 
 def server_with(folder, *items, everywhere=()):
@@ -155,6 +156,14 @@ def test_a_change_without_a_new_pod_is_ok(item, tmp_path):
 
     for answer in answers(server_with(tmp_path, item), tmp_path, labelled, "-o", "json"):
         assert json.loads(answer.out)["assessment"]["verdict"] == "ok", answer.out
+
+
+def test_room_covers_the_network_policies_of_other_namespaces(tmp_path):
+    service = manifest("v1", "Service", spec={"selector": {"app": "new"}, "ports": [{"port": 80}]})
+    client = other({"env": [{"name": "URL", "value": "http://new.prod.svc:80"}]})
+
+    for answer in answers(server_with(tmp_path, app(), service), tmp_path, client, "-o", "json"):
+        assert list(doubts_in(answer)) == ["room"]
 
 
 def test_the_successor_of_a_deleted_pod_needs_room(tmp_path):

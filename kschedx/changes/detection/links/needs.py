@@ -12,6 +12,7 @@ from collections.abc import Collection, Hashable, Iterator
 from typing import Final
 
 from kschedx.base.record import replace
+from kschedx.changes.deploy.target import SAME
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import Link, LinkKind, LinkState
@@ -21,6 +22,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Service
 from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import replicas_of
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Deleted, Refused
@@ -32,7 +34,18 @@ _ACT_TOGETHER: Final = (NetworkPolicy,)
 def kinds_that_may_hide_a_risk(result: ChangeResult) -> Iterator[NeededKind]:
     """Yield the kinds that were not read, and whose objects may have a link that breaks."""
     needs = _needs(LinkedChange.of(result), is_live=False)
-    return (need for need in needs if not _was_read(need, result.before))
+    cluster = result.before
+    # For a workload with new pods, the doubt `room` covers what lies outside the own namespaces.
+    with_room_doubt = {
+        target.shown_name
+        for target in result.targets
+        if target.difference != SAME and replicas_of(target.item) and cluster.only_namespaces
+    }
+    for need in needs:
+        is_covered = need.subject in with_room_doubt and need.kind.kind_name in LINK_END_BY_NAME
+        parts = _readable_parts(need, cluster) if is_covered else [need]
+        if not all(_was_read(part, cluster) for part in parts):
+            yield need
 
 
 def kinds_to_list(result: ChangeResult) -> Iterator[NeededKind]:
