@@ -24,6 +24,8 @@ CASES = [
     *(f"grid/{name}" for name in CELLS),
     *(f"walks/{walk}/{step}" for walk in WALKS for step in range(STEPS_PER_WALK)),
 ]
+SAMPLED = [pytest.param(case, int(index % 30 > 0), id=case) for index, case in enumerate(CASES)]
+"""Each case takes up to six answers, so CI's part 0 has only every 30th."""
 
 
 class Everything:
@@ -59,8 +61,8 @@ def assessment_of(server, folder, question, script):
 
 
 @pytest.mark.law
-@pytest.mark.parametrize("case", CASES)
-def test_fewer_rights_give_no_better_verdict_and_no_false_alarm(case, tmp_path, monkeypatch):
+@pytest.mark.parametrize(("case", "part"), SAMPLED)
+def test_fewer_rights_give_no_better_verdict_and_no_false_alarm(case, part, tmp_path, monkeypatch):
     items, script, manifest = objects_script_and_manifest(case)
     monkeypatch.chdir(tmp_path)
     (tmp_path / "change.yaml").write_text(manifest)
