@@ -211,6 +211,9 @@ def test_the_dump_of_a_namespace_answers_only_for_that_namespace(options, tmp_pa
     assert (over_quota.code, "few" in over_quota.out) == (1, True)
     assert "only namespace shop, without nodes" in flat(over_quota.out)
     assert [doubt["code"] for doubt in assessment(restart)["doubts"]] == ["room"]
+    if not options:  # the dump has no autoscaler, and its owner may not list all namespaces
+        scaled = ask("try", *source, "kubectl scale deploy/store -n shop --replicas=2")
+        assert "-o json -n shop > more.json" in scaled.out
     assert re.match("Not checked: .*namespace bank was not read", elsewhere.out)
 
 

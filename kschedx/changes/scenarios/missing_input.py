@@ -56,7 +56,7 @@ def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     if not resources:
         return ()
     text = "save the missing objects, and read them with another -f more.json"
-    return (Row(Label.CHECK, text, (save_objects_command(resources),)),)
+    return (Row(Label.CHECK, text, (save_objects_command(resources, snapshot.sole_namespace),)),)
 
 
 def unread_namespace_rows(snapshot: Snapshot, namespace: str) -> tuple[Row, ...]:

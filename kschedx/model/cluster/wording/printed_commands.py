@@ -295,7 +295,8 @@ def compact_json(value: object) -> str:
     return json.dumps(value, separators=(",", ":"))
 
 
-def save_objects_command(resources: str) -> CommandLine:
+def save_objects_command(resources: str, namespace: str | None = None) -> CommandLine:
     """Return the command that saves objects, such as "nodes,pods", in the file more.json."""
-    get = kubectl("get", resources, "-o", "json").with_arguments("-A")
+    scope = ("-n", namespace) if namespace else ("-A",)
+    get = kubectl("get", resources, "-o", "json").with_arguments(*scope)
     return get and CommandLine(*get.parts, Redirection("more.json"))
