@@ -9,8 +9,10 @@ import json
 import lzma
 import re
 from functools import cache
+from importlib.resources import files
 
 import pytest
+import yaml
 
 from tests.case_files import FIXTURES
 from tests.changes.detection.recordings import FOLDER, RECORDED
@@ -88,3 +90,17 @@ def test_fewer_rights_give_no_better_verdict_and_no_false_alarm(case, part, tmp_
                 with_all_rights,
                 found,
             )
+
+
+def test_the_deadlock_of_the_example_is_not_checked_for_the_owner_of_its_namespace(tmp_path):
+    text = (files("kschedx") / "examples" / "upgrade.yaml").read_text()
+    documents = filter(None, yaml.safe_load_all(text))
+    items = [item for document in documents for item in document.get("items", [document])]
+    items = json.loads(json.dumps(items, default=lambda time: f"{time:%Y-%m-%dT%H:%M:%SZ}"))
+    question = "simulate-upgrade", "sts/db", "--image", "c=postgres:17.2", "--no-fixes"
+    with_all_rights = TenantServer(items, ["prod"], Everything(), forbidden=())
+
+    assert assessment_of(with_all_rights, tmp_path, question, "")["verdict"] == "stuck"
+    found = assessment_of(TenantServer(items, ["prod"]), tmp_path, question, "")
+    assert found["verdict"] == "not-checked"
+    assert [doubt["code"] for doubt in found["doubts"]] == ["room"]

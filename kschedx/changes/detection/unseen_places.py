@@ -6,7 +6,7 @@ selector keeps the doubt about that selector.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final
+from typing import Final, cast
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
@@ -32,10 +32,9 @@ from kschedx.model.api.pod_fields import RuleKind
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.rollable import as_rollable
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.scheduling.accounting import Amounts
 from kschedx.model.cluster.storage.claims import named_claims
@@ -43,6 +42,7 @@ from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import (
     Owner,
     controller_chain,
+    is_one_per_node,
     pods_in_namespace,
     pods_of,
     replicas_of,
@@ -91,15 +91,17 @@ def _targets_with_new_pods(change: ChangeResult) -> list[Target]:
     items: dict[Owner, Object] = {Owner.of(item): item for item in change.may_roll_out}
     for event in world.events[world.events_at_start :]:
         if event.code in ("created", "arrived", "bound"):
-            item = world.store.workloads.get(event.workload) if event.workload else event.pod.pod
-            if item is not None and event.code == "bound" and isinstance(item, Pod):
-                item = item.with_spec(node_name="")  # the simulation has chosen that node
-            if item is not None:
-                items.setdefault(Owner.of(item), item)
+            if event.workload is None:
+                pod = event.pod.pod
+                if event.code == "bound":
+                    pod = pod.with_spec(node_name="")  # the simulation has chosen that node
+                items.setdefault(Owner.of(pod), pod)
+            elif (workload := world.store.workloads.get(event.workload)) is not None:
+                items.setdefault(Owner.of(workload), workload)
     # The manifests' workloads are written under other names, as a CronJob is for its next Job.
     run = change.worst_run
-    in_plan = run.targets if isinstance(run, SimulatedApply) else ()
-    written = {target.owner: target for target in in_plan} | written
+    if isinstance(run, SimulatedApply):
+        written = {target.owner: target for target in run.targets} | written
     for owner, item in items.items():
         target = written.get(owner) or Target.of(item, world.initial.store.workloads.get(owner))
         if target.stored_cron_job is None:
@@ -112,13 +114,18 @@ def _needs_new_pod(target: Target) -> bool:
         return False
     if target.stored_cron_job is not None:  # its runs go on as before, unless their pods change
         return template_of(_as_run(target.stored_cron_job)).spec != target.template.spec
-    has_pods = replicas_of(target.item) > 0 or isinstance(target.item, DaemonSet)
+    has_pods = replicas_of(target.item) > 0 or _is_one_per_node(target)
     return target.difference != SAME and has_pods
+
+
+def _is_one_per_node(target: Target) -> bool:
+    return target.workload is not None and target.workload.one_per_node
 
 
 def _as_run(item: Object) -> Object:
     """Return the Job of a CronJob's next run, and any other workload as it is."""
-    return item.next_run() if isinstance(item, CronJob) else item
+    is_scheduled = isinstance(item, PodOwner) and item.runs_on_schedule
+    return cast("CronJob", item).next_run() if is_scheduled else item
 
 
 def _targets_under_new_limits(change: ChangeResult) -> Iterator[Target]:
@@ -241,8 +248,7 @@ class _Comparison:
     def _unpinned(pod: Pod) -> Pod:
         """Return a DaemonSet's pod without the node name that its controller has added."""
         affinity = pod.spec.affinity
-        owner = pod.metadata.controller
-        if not (owner and owner.kind == DaemonSet.kind_name and affinity):
+        if affinity is None or not is_one_per_node(pod):
             return pod
         node_affinity = affinity.node_affinity
         if node_affinity is None or node_affinity.required is None:
@@ -295,7 +301,7 @@ def _needs_of_more_pods(
     wanted = replicas_of(target.item)
     old = as_rollable(target.before)
     new = as_rollable(target.item)
-    if wanted > max(placed, 1) and not isinstance(target.item, DaemonSet):
+    if wanted > max(placed, 1) and not _is_one_per_node(target):
         what = f"{wanted} places that meet their {rule}"
         yield NewNeed(what, f"take {placed}", suspects.replica_fields(wanted))
     elif old and new and new.needs_spare_capacity and not old.needs_spare_capacity:
