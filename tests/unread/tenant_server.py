@@ -11,6 +11,11 @@ from tests.questions import ask
 
 NOT_IN_VIEW = ("csistoragecapacities", "leases", "rolebindings")
 """Some of the namespaced kinds that the built-in role `view` may not list."""
+VIEW = [
+    {"verbs": ["create"], "apiGroups": ["authorization.k8s.io"], "resources": ["*"]},
+    {"verbs": ["get", "list", "watch"], "apiGroups": ["*"], "resources": ["*"]},
+]
+EDIT = [{"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"]}]
 
 
 class TenantServer(ListingServer):
@@ -20,6 +25,14 @@ class TenantServer(ListingServer):
         super().__init__(items, forbidden)
         self.own, self.everywhere = own, everywhere
         self.refused = []
+        self.review_status = {"resourceRules": EDIT, "incomplete": False}
+        self.reviewed = []
+
+    def dry_run(self, method, path, body, query):
+        """Answer the review of the user's rights, which is the only request that is no GET."""
+        assert (method, path) == ("POST", "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews")
+        self.reviewed.append(json.loads(body[1])["spec"]["namespace"])
+        return HttpResponse(201, {}, json.dumps({"status": self.review_status}).encode())
 
     def get(self, path, **options):
         answer = self._answer(path)

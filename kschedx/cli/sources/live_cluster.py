@@ -11,7 +11,7 @@ import re
 import sys
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, nullcontext, suppress
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from importlib import import_module
 from threading import Thread
 from typing import TYPE_CHECKING, TypeVar
@@ -126,6 +126,11 @@ class LiveCluster:
                 )
         finally:
             cluster.close()
+        if snapshot.only_namespaces:
+            from kschedx.input.live.own_rights import read_rights
+
+            find_rights = cache(partial(read_rights, self.access.connect))
+            snapshot = replace(snapshot, find_rights=find_rights)
         names = cloud_names(self.access.resolved_context)
         return replace(snapshot, context_namespace=self.namespace, cloud_names=names)
 

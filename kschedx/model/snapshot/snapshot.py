@@ -34,6 +34,8 @@ CLUSTER_SCOPED: Final = frozenset(
 T = TypeVar("T", bound=Object)
 Original = bytes | dict[str, Any]
 """An object with all its fields as it was read: raw JSON or plain values."""
+Rights = frozenset[tuple[str, str]]
+"""The verbs and resources that RBAC allows, such as ("patch", "deployments"). Either may be "*"."""
 
 
 def key_of(item: Object) -> str:
@@ -170,6 +172,8 @@ class Snapshot(Record):
 
     Within them the snapshot is as good as `complete`. Any other namespace is unknown, not empty.
     """
+    find_rights: Callable[[str], Rights | None] | None = None
+    """Asks a live cluster for the user's rights in one of `only_namespaces`. Not saved."""
     context_namespace: str | None = None
     """The default namespace of the kubeconfig context, if the snapshot is of a live cluster.
 

@@ -1,0 +1,65 @@
+"""Asks a live cluster what the user may change in a namespace, as `kubectl auth can-i --list` does.
+
+Every user may send this SelfSubjectRulesReview, and the API server stores nothing.
+"""
+
+from collections.abc import Callable
+from contextlib import closing
+from typing import Final
+
+import msgspec
+
+from kschedx.base.errors import KschedxError
+from kschedx.input.live.client import ClusterConnection, NoAnswerError
+from kschedx.input.live.retries import read_whole_body
+from kschedx.model.snapshot.snapshot import Rights
+
+_VERSION: Final = "authorization.k8s.io/v1"
+_REVIEW_GROUPS: Final = frozenset(("authorization.k8s.io", "authentication.k8s.io"))
+"""The groups of the reviews, which everybody may create although that changes nothing."""
+
+
+class _Rule(msgspec.Struct, frozen=True, rename="camel"):
+    verbs: tuple[str, ...]
+    api_groups: tuple[str, ...] = ()
+    resources: tuple[str, ...] = ()
+
+
+class _Status(msgspec.Struct, frozen=True, rename="camel"):
+    resource_rules: tuple[_Rule, ...]
+    incomplete: bool
+    evaluation_error: str = ""
+
+
+class _Review(msgspec.Struct, frozen=True):
+    status: _Status
+
+
+def read_rights(connect: Callable[[], ClusterConnection], namespace: str) -> Rights | None:
+    """Return the user's rights in a namespace; None unless the server lists all of them.
+
+    An authorizer other than RBAC, such as a cloud's webhook, may grant rights that it cannot list.
+    A right for only some names or in another API group counts too, so that none is denied in error.
+    """
+    review = {
+        "apiVersion": _VERSION,
+        "kind": "SelfSubjectRulesReview",
+        "spec": {"namespace": namespace},
+    }
+    body = "application/json", msgspec.json.encode(review)
+    try:
+        with closing(connect()) as cluster:
+            answer = cluster.dry_run("POST", f"/apis/{_VERSION}/selfsubjectrulesreviews", body, {})
+            content = read_whole_body(answer, cluster.display_name)
+        status = msgspec.json.decode(content, type=_Review).status
+    except (KschedxError, NoAnswerError, msgspec.DecodeError, RecursionError):
+        return None  # the answer is worth having without this
+    if status.incomplete or status.evaluation_error:
+        return None
+    return frozenset(
+        (verb, resource)
+        for rule in status.resource_rules
+        if not _REVIEW_GROUPS.issuperset(rule.api_groups)
+        for verb in rule.verbs
+        for resource in rule.resources
+    )
