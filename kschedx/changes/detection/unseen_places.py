@@ -22,7 +22,7 @@ from kschedx.changes.detection.new_needs import (
     needs_beyond_own_pods,
 )
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.origin import ABOUT_LATER_ROOM, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.verdicts.room import placement_clause, room_clause
 from kschedx.model.api.meta import Object
@@ -39,6 +39,7 @@ from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.scheduling.accounting import Amounts
 from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import (
     Owner,
     controller_chain,
@@ -75,11 +76,22 @@ def doubts_about_places(change: ChangeResult) -> Iterator[Doubt]:
     for target in (*with_new_pods, *_targets_under_new_limits(change)):
         if doubt := comparison.placement_doubt(target):
             yield doubt
-    why = _describe_unread(Node if change.before.has_unread_nodes else Pod, change.before)
+    why = _why_room_is_unknown(change.before)
     for target in with_new_pods:
         name = target.shown_name
         origin = RiskOrigin(name, room_clause([name]), why, about="room", cause=(why, "room"))
         yield Doubt.of(origin, DoubtCode.ROOM)
+
+
+def later_room_doubt(name: ObjectName, clause: str, cluster: Snapshot) -> Doubt:
+    """Return the doubt `room` for pods that only a later rollout or drain creates."""
+    why = _why_room_is_unknown(cluster)
+    origin = RiskOrigin(name, clause, why, about=ABOUT_LATER_ROOM, cause=(why, clause))
+    return Doubt.of(origin, DoubtCode.ROOM, is_about_outcome=False)
+
+
+def _why_room_is_unknown(cluster: Snapshot) -> str:
+    return _describe_unread(Node if cluster.has_unread_nodes else Pod, cluster)
 
 
 def _targets_with_new_pods(change: ChangeResult) -> list[Target]:

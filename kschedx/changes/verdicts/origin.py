@@ -30,6 +30,8 @@ POSSIBLE_ROLLOUT: Final = "possible rollout"
 
 It starts if the change touches a field that the input does not show.
 """
+ABOUT_LATER_ROOM: Final = "later room"
+"""The `about` of the doubt `room` for pods that only a later rollout or drain creates."""
 ABOUT_MISSING_INPUT: Final = "input"
 """The value of `RiskOrigin.about` for new pods that depend on a fact which the input lacks."""
 ABOUT_UNREAD: Final = "unread "

@@ -1,5 +1,6 @@
 """With one namespace, `try` and `check` doubt `room`, and `placement` only for a new need."""
 
+import copy
 import json
 from pathlib import Path
 
@@ -7,6 +8,7 @@ import pytest
 
 from tests.changes.detection.manifests import cron_job, deployment, manifest, named, running, saved
 from tests.changes.detection.recordings import merged
+from tests.grid.cells import cell_named
 from tests.unread.tenant_server import TenantServer
 
 HOSTNAME = "kubernetes.io/hostname"
@@ -226,3 +228,29 @@ def test_readable_nodes_decide_selectors_and_sizes(new, verdict, doubts, tmp_pat
     for answer in answers(server, tmp_path, new, "-o", "json"):
         assert json.loads(answer.out)["assessment"]["verdict"] == verdict
         assert list(doubts_in(answer)) == doubts
+
+
+STRATEGY_PATCH = """kubectl patch deploy/orders -p '{"spec":{"strategy":{"rollingUpdate":%s}}}'"""
+
+
+@pytest.mark.parametrize("everywhere", [(), ("nodes",)])
+@pytest.mark.parametrize(
+    ("script", "clause"),
+    [
+        ("kubectl create pdb some --selector=app=orders --max-unavailable=1", "evicted pods find"),
+        ("kubectl create pdb some --selector=app=orders --max-unavailable=3", None),
+        (STRATEGY_PATCH % '{"maxSurge":2,"maxUnavailable":0}', "needs room for an extra pod"),
+        (STRATEGY_PATCH % '{"maxSurge":0,"maxUnavailable":1}', None),
+    ],
+)
+def test_room_is_a_doubt_if_a_later_drain_or_rollout_needs_it(script, clause, everywhere, tmp_path):
+    cell = cell_named("over-quota.deployment")
+    items = [copy.deepcopy(it) for it in cell.before["items"] if it["kind"] != "ResourceQuota"]
+    for pod in (it for it in items if it["kind"] == "Pod" and "orders" in it["metadata"]["name"]):
+        pod["spec"]["nodeName"] = "node-0"
+    server = TenantServer(items, [cell.space], everywhere)
+
+    answer = server.ask(tmp_path, "try", "-o", "json", *GATE, script, namespace=cell.space)
+
+    found = {code: clause in message for code, message in doubts_in(answer).items()}
+    assert (answer.code, found) == (0, {"room": True} if clause else {})

@@ -27,7 +27,7 @@ from kschedx.changes.scenarios.drain.report import BlockedPod, DrainOutcome, Dra
 from kschedx.changes.scenarios.drain.variants import may_all_budgets_be_lifted
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -95,7 +95,7 @@ class _Budget(Record):
         return self.subject == ObjectName.of(self.item)
 
 
-def detect(change: ChangeResult) -> Iterator[Risk]:
+def detect(change: ChangeResult) -> Iterator[Issue]:
     """Yield a risk for each budget that never allows an eviction, or makes a drain get stuck."""
     options = change.options
     plane = change.control_plane
@@ -108,6 +108,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     if not (written or change.targets or (change.looks_ahead and creates_workload)):
         return iter(())
     origins = list(_budgets_over_jobs(change, written))
+    doubts: list[Doubt] = []
     drains_after = _Drains(plane, lambda: change.worst_run.result.snapshot)
     drains_before = _Drains(plane, lambda: change.before)
     for key, budget in sorted(_budgets_to_check(change, written).items()):
@@ -130,11 +131,22 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         if not options.max_explained_losses or budget.grows_back:
             continue
         if change.before.lacks_rest_of_cluster:  # a drain needs all nodes and pods
+            doubts += _doubts_about_room(budget, drains_after, change.before)
             continue
         origin = next(_blocked_nodes(budget, drains_after), None)
         if origin and not (old and drains_before.blocked(old, old_pod_count)):
             origins.append(origin)
-    return (Risk.of(RiskCode.BLOCKS_DRAIN, RiskTopic.BLOCKS_DRAIN, origin) for origin in origins)
+    risks = (Risk.of(RiskCode.BLOCKS_DRAIN, RiskTopic.BLOCKS_DRAIN, origin) for origin in origins)
+    return iter((*risks, *doubts))
+
+
+def _doubts_about_room(budget: _Budget, drains: _Drains, cluster: Snapshot) -> Iterator[Doubt]:
+    """Yield `room` if a drain goes on only once an evicted pod of the budget runs elsewhere."""
+    if drains.pods_over_allowance(budget.item, budget.pods):
+        from kschedx.changes.detection.unseen_places import later_room_doubt
+
+        clause = f"{ObjectName.of(budget.item)} lets a drain finish only if evicted pods find room"
+        yield later_room_doubt(budget.subject, clause, cluster)
 
 
 def _written_budgets(change: ChangeResult) -> set[str]:

@@ -139,6 +139,11 @@ def _check_next_rollout(
     else:  # a test of one extra pod gives the same answer faster
         obstacle = _why_no_extra_pod(start.world, change.control_plane.scheduler, target)
     if obstacle is None:
+        if change.before.lacks_rest_of_cluster and target.pods_in(start.world):
+            from kschedx.changes.detection.unseen_places import later_room_doubt
+
+            clause = f"the next rollout of {name} needs room for an extra pod"
+            yield later_room_doubt(name, clause, change.before)
         return
     # The change is not to blame if a rollout would get stuck without it too. Some commands ask for
     # such older problems as well, but a rollback must not fail because of one.

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import ABOUT_LATER_ROOM
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, RiskCode
 
 if TYPE_CHECKING:
@@ -30,11 +31,19 @@ def without_idle_room(issues: Sequence[Issue]) -> Iterator[Issue]:
     """
     stopped = (issue for issue in issues if issue.code in (RiskCode.REFUSED, RiskCode.STUCK))
     failing = {name for issue in stopped for name in issue.objects}
+    places = [issue for issue in issues if isinstance(issue, Doubt) and issue.is_about_places]
+    in_need_now = {name for doubt in places if not _is_for_later(doubt) for name in doubt.objects}
     seen: set[tuple[str, tuple[ObjectName, ...]]] = set()
     for issue in issues:
         if isinstance(issue, Doubt) and issue.is_about_places:
+            if _is_for_later(issue) and in_need_now.issuperset(issue.objects):
+                continue
             is_idle = issue.code is DoubtCode.ROOM and failing.issuperset(issue.objects)
             if is_idle or (issue.code, issue.objects) in seen:
                 continue
             seen.add((issue.code, issue.objects))
         yield issue
+
+
+def _is_for_later(doubt: Doubt) -> bool:
+    return doubt.origin is not None and doubt.origin.about == ABOUT_LATER_ROOM
